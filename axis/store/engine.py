@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import re
+import threading
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
@@ -33,6 +34,7 @@ from axis.trust.modes import close_to_others
 #: A connection that was not used for so long is checked before its next use.
 RESTED_S: Final = 1.0
 _USED_AT: Final = "axis used at"
+_CREATING: Final = threading.Lock()
 
 
 def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
@@ -197,8 +199,11 @@ def _keep_private(path: str) -> None:
 
     SQLite gives the files beside it its mode.
     """
-    with suppress(OSError):  # SQLite then says what is wrong
-        os.close(os.open(path, os.O_RDWR | os.O_CREAT, 0o600))
+    with _CREATING, suppress(OSError):  # SQLite then says what is wrong
+        # Never open a database that may be in use: closing any descriptor of a file releases all
+        # POSIX locks of this process on it, and another process then deletes the write-ahead log.
+        if not Path(path).exists():
+            os.close(os.open(path, os.O_RDWR | os.O_CREAT, 0o600))
         for file in (Path(path), Path(f"{path}-wal"), Path(f"{path}-shm")):
             close_to_others(file)
 
