@@ -32,7 +32,7 @@ from adapters.client.exchange import (
 from adapters.client.files import id_of, part_file, path_of, pieces_of, reporter_of
 from adapters.client.flows import OfficePage
 from adapters.client.measuring import measure
-from adapters.client.setup import Setup, Words, retries, setup_of, until_signed
+from adapters.client.setup import PROOF_WAIT_S, Setup, Words, retries, setup_of, until_signed
 from adapters.client.statuses import recall_package, status_package
 from adapters.client.values import (
     Bounds,
@@ -231,10 +231,11 @@ class AsyncClient:
             NotAddressedError: the sender did not address this office.
             AxisError: verification failed; with the fault OUTAGE it cannot be decided now.
         """
-        with tempfile.TemporaryFile() as file:
-            setup = self.setup
-            flow = flows.fetch(delivery, file, setup.trust, setup.log_key, setup.memory)
-            received = await self.run(flow)
+        setup = self.setup
+        async for attempt in AsyncRetrying(**until_signed(min(PROOF_WAIT_S, setup.patience_s))):
+            with attempt, tempfile.TemporaryFile() as file:
+                flow = flows.fetch(delivery, file, setup.trust, setup.log_key, setup.memory)
+                received = await self.run(flow)
         if folder is None:
             return received
         found = {}

@@ -144,6 +144,10 @@ def retries(setup: Setup, request: Request) -> Mapping[str, Any]:
     }
 
 
+#: How long (s) a fetch waits for the proof that a package which does not name our office is ours.
+PROOF_WAIT_S: Final = 10.0
+
+
 def until_signed(wait_s: float) -> Mapping[str, Any]:
     """Return the retry arguments for receipts whose proofs are not there yet."""
     return {

@@ -1,8 +1,9 @@
 """Finds in the ledger why a delivery goes to another office than its sender addressed.
 
-A sender signs the offices that it addresses. If an administrator redirects the delivery, or a
-successor receives it for a closed office, only the axis can state this. It does so in the ledger,
-whose entries are public and cannot be withdrawn. Pure functions.
+A sender signs the offices that it addresses. If an administrator redirects the delivery, a
+successor receives it for a closed office, an update adds an office, or a recall follows its
+document, the package itself does not say so. The axis states it in the ledger, whose entries are
+public and cannot be withdrawn. Pure functions.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from dataclasses import dataclass
 from typing import Final
 from uuid import UUID
 
-from axis.ledger.events import Event
+from axis.ledger.events import ADDED, HOLDER, RECEIVER, Event
 from axis.ledger.receipt import VerifiedReceipt
 
 #: Events whose receipts are needed for this; that of our own fetch, the newest, is not.
@@ -30,17 +31,19 @@ STEPS: Final = frozenset(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Instead:
-    """A redirection that the ledger proves."""
+    """Why an office gets a package that does not name it, as the ledger proves."""
 
     written: str  #: the office that the sender addressed
     served: str  #: the office that receives it
     at: str  #: when it was decided, as in the ledger entry
-    who: str | None = None  #: who redirected it; None: the directory names a successor
+    who: str | None = None  #: who redirected it; None: nobody did
     why: str | None = None  #: reason given by that person
+    #: ``added`` by an update, or ``holder`` of the document that the package is about
+    receiver: str | None = None
 
     @property
     def is_redirected(self) -> bool:
-        """Whether a person redirected it; otherwise the addressed office has a successor."""
+        """Whether a person redirected it."""
         return self.who is not None
 
 
@@ -71,16 +74,27 @@ def instead_of(
         if redirection is None:
             return None
         served, at = redirection.values["served"], redirection.leaf.time
-    # 2. From that address back over every redirection to an address that the sender signed.
+    # 2. From that address back over every redirection to an address that the sender signed, or
+    #    that another package of the sender has made a receiver.
+    unnamed = {receipt.values.get("to"): receipt for receipt in known if _receiver(receipt)}
     steps = {receipt.values.get("served"): receipt for receipt in known if _is_redirection(receipt)}
     written, who, why = address, None, None
-    while written not in named:
+    while written not in named and written not in unnamed:
         step = steps.pop(written, None)
         if step is None:
             return None
         written = step.values["to"]
         at, who, why = step.leaf.time, step.values.get("who", ""), step.values.get("why")
-    return Instead(written=written, served=served, at=at, who=who, why=why)
+    receiver = None
+    if written not in named:
+        receiver, at = _receiver(unnamed[written]), at or unnamed[written].leaf.time
+    return Instead(written=written, served=served, at=at, who=who, why=why, receiver=receiver)
+
+
+def _receiver(receipt: VerifiedReceipt) -> str | None:
+    """Return why the entry routes the package to an office that it does not name, if it does."""
+    reason = (receipt.leaf.facts or {}).get(RECEIVER)
+    return str(reason) if reason in {ADDED, HOLDER} else None
 
 
 def _serves(

@@ -20,6 +20,7 @@ from axis.envelope.values import (
 )
 from axis.errors import Lang, in_vietnam
 from axis.formats.plain import one_line
+from axis.ledger.events import ADDED, HOLDER
 from axis.trust.values import VerifiedSignature
 
 _WORDS: Final[Mapping[Lang, Mapping[str, str]]] = {
@@ -242,6 +243,22 @@ def _priority(priority: int, lang: Lang) -> str | None:
 
 def _instead(instead: Instead, lang: Lang) -> str:
     vi = lang == "vi"
+    if instead.receiver == ADDED and not instead.is_redirected:
+        return (
+            f"bên gửi đã bổ sung nơi nhận {instead.written} bằng một bản cập nhật; "
+            f"việc này có ghi trong sổ của trục lúc {instead.at}"
+            if vi
+            else f"the sender added {instead.written} by an update; "
+            f"the axis's ledger has it at {instead.at}"
+        )
+    if instead.receiver == HOLDER and not instead.is_redirected:
+        return (
+            f"gói tin này liên quan đến một văn bản mà {instead.written} đã nhận; "
+            f"việc này có ghi trong sổ của trục lúc {instead.at}"
+            if vi
+            else f"it is about a document that {instead.written} has received; "
+            f"the axis's ledger has it at {instead.at}"
+        )
     if not instead.is_redirected:
         return (
             f"bên gửi ghi nơi nhận là {instead.written}, nay do {instead.served} tiếp nhận thay "

@@ -9,8 +9,8 @@ of a document that the axis never carried is relayed as an ordinary package, als
 that it adds.
 
 A receiver that an update adds gets the latest earlier version. It gets the package of the update
-itself instead if it was a receiver before (recalled, removed from the list, refused), or if the
-bytes of the earlier version have been purged.
+itself instead if it was a receiver before (recalled, removed from the list, refused), if the
+bytes of the earlier version have been purged, or if it is at another axis that cannot give it one.
 """
 
 from __future__ import annotations
@@ -64,6 +64,9 @@ class Known:
     offices: Mapping[str, Collection[str]] = field(default_factory=dict)
     #: by address of a receiver that an update adds: the office that would get the document
     added: Mapping[str, str] = field(default_factory=dict)
+    #: by address of an added receiver that another axis serves: the system id of that axis
+    added_at_peers: Mapping[str, str | None] = field(default_factory=dict)
+    addressed_systems: Collection[str | None] = ()  #: those of the change's own addressees
 
 
 def named_in(envelope: DocumentEnvelope) -> tuple[str, ...]:
@@ -241,8 +244,13 @@ def _update(
         for code in new
         if code not in has and known.added.get(code) not in offices  # it may have several codes
     ]
-    original = document[-1]
-    anew = {code for code in wanted if code in had or original.package_id in known.purged}
+    originals = {
+        code: original
+        for code in wanted
+        if code not in had
+        and (original := _version_for(code, document, known))
+        and original.package_id not in known.purged
+    }
     return Plan(
         asked=(
             *(
@@ -252,9 +260,26 @@ def _update(
             ),
             *(RequestedChange(kind=Kind.UPDATE, target=delivery) for delivery in stays),
         ),
-        added=tuple((original, code) for code in wanted if code not in anew),
-        back=tuple(code for code in wanted if code in anew and code not in envelope.addresses),
+        added=tuple((original, code) for code, original in originals.items()),
+        back=tuple(
+            code for code in wanted if code not in originals and code not in envelope.addresses
+        ),
     )
+
+
+def _version_for(address: str, document: Sequence[Addressed], known: Known) -> Addressed | None:
+    """Return a delivery of the earlier version that an added receiver can get, if there is one.
+
+    Another axis routes by signed data alone, and earlier versions do not name the receiver. It can
+    only hand on a version that it has, and does so if the update is addressed to an office there.
+    """
+    if address not in known.added_at_peers:
+        return document[-1]
+    peer = known.added_at_peers[address]
+    if peer not in known.addressed_systems:
+        return None
+    there = (delivery for delivery in reversed(document) if delivery.system_id == peer)
+    return next((delivery for delivery in there if delivery.fetched or delivery.is_left), None)
 
 
 def _replace(

@@ -33,6 +33,7 @@ class Addressed:
     office_id: str  #: the office that receives it
     address: str  #: OrganId as the document's sender wrote it
     type: str  #: the message type of its package
+    system_id: str | None = None
     state: State = State.ROUTED
     fetched: bool = False  #: whether its system ever fetched the bytes
     status_code: str | None = None  #: current business status

@@ -37,6 +37,7 @@ from axis.directory.values import (
     MemberFact,
     Office,
     OfficeFact,
+    ReceivesBy,
     Served,
     System,
     SystemFact,
@@ -278,6 +279,11 @@ class Directory:
     def systems(self) -> Mapping[str, System]:
         """Return all systems by id."""
         return self._systems
+
+    def is_peer(self, system_id: str | None) -> bool:
+        """Return whether a system stands for another axis."""
+        system = self._systems.get(system_id or "")
+        return system is not None and system.receives_by == ReceivesBy.PEER
 
     def system_of(self, office_id: str, at: datetime) -> System | None:
         """Return the system that acts for an office at ``at``; None: it has no system."""

@@ -74,3 +74,8 @@ EVENT_OF_STATUS: Final[Mapping[str, Event]] = {
 def event_of_status(status_code: str) -> Event:
     """Return the event that records a business status such as ``"03"``."""
     return EVENT_OF_STATUS.get(status_code, Event.BUSINESS_STATUS)
+
+
+#: Key of ``facts``: why an office gets a package that does not name it. An update added it, or it
+#: has the document that the package is about.
+RECEIVER, ADDED, HOLDER = "receiver", "added", "holder"

@@ -247,6 +247,7 @@ _ADDRESSED_AS: Final = {
     "package_id": DELIVERY.c.package_id,
     "office_id": DELIVERY.c.office_id,
     "address": DELIVERY.c.address,
+    "system_id": DELIVERY.c.system_id,
     "state": DELIVERY.c.state,
     "fetched": DELIVERY.c.fetched_at,
     "status_code": DELIVERY.c.status_code,
@@ -442,7 +443,9 @@ def _changed_by(connection: sa.Connection, package_ids: Collection[UUID]) -> dic
     """Return for each update and replacement one package that it changed."""
     c = CHANGE_REQUEST.c
     query = sa.select(c.package_id, c.target_package_id).distinct()
-    rows = connection.execute(query.where(c.package_id.in_(package_ids)))
+    rows = connection.execute(
+        query.where(c.package_id.in_(package_ids), c.package_id != c.target_package_id)
+    )
     return {row.package_id: row.target_package_id for row in rows}
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from uuid import UUID, uuid4
 
 import pytest
+from msgspec import structs
 
 from adapters.client.vouched import instead_of
 from adapters.folder.spool import Job
@@ -15,6 +16,7 @@ from axis.directory.acts import Act as Merging
 from axis.directory.acts import Successor
 from axis.directory.succession import plan_reorganisation
 from axis.directory.values import SuccessionKind, micros
+from axis.envelope.values import Business, BusinessType, Receiver, ReceiverType
 from axis.ledger.entry import Leaf
 from axis.ledger.events import Event
 from axis.ledger.receipt import VerifiedReceipt
@@ -23,7 +25,7 @@ from axis.store.directory_changes import change_directory
 from tests.client.running import Running
 from tests.folder.office import Office, open_office
 from tests.folder.test_journey import is_done, jobs
-from tests.relay.papers import H14, H41, document, package
+from tests.relay.papers import G22, H14, H41, document, package
 
 G17 = "000.00.00.G17"
 
@@ -70,6 +72,36 @@ def test_what_an_administrator_redirects_to_us_is_shown_with_a_note(
     assert all(part in note_in(came) for part in (H41, H14, "chuyển", "gửi nhầm, QĐ 12"))
     assert len(list(came.glob("*ConsignmentRedirected.tlog-proof"))) == 1
     # Status 01 is sent in our own name, and the axis accepts it.
+    other.send(until=all_sent(other))
+    assert [(job.name, job.told) for job in jobs(other)] == [("01", None)]
+
+    recall = Business(doc_type=BusinessType.RECALL, document_id=document(7).document_id)
+    send_change(world, recall)
+    other.take(until=lambda: len(other.names("inbox") + other.names("suspect")) == 2)
+    assert not other.names("suspect")
+
+
+def send_change(world: Running, business: Business) -> None:
+    change = structs.replace(document(99, to=(H41,)), business=business)
+    with world.client("vpcp") as client:
+        client.submit(world.axis.sign(G22, package(change)))
+
+
+def test_document_to_which_an_update_adds_us_is_shown_with_a_note(
+    tmp_path: Path, world: Running, sender: Office
+) -> None:
+    other = open_office(tmp_path / "khac", world, H14, "khac")
+    send(sender, H41, 7)
+    added = (Receiver(organ_id=H14, receiver_type=ReceiverType.ADDED),)
+    send_change(
+        world,
+        Business(
+            doc_type=BusinessType.UPDATE, document_id=document(7).document_id, receivers=added
+        ),
+    )
+    other.take(until=lambda: is_done(other))
+    assert not other.names("suspect")
+    assert H14 in note_in(other.only("inbox"))
     other.send(until=all_sent(other))
     assert [(job.name, job.told) for job in jobs(other)] == [("01", None)]
 

@@ -6,7 +6,7 @@ everything is checked as of the instant of acceptance. R5: only signed data dete
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from types import MappingProxyType
@@ -26,7 +26,7 @@ from axis.directory.grace import signatories
 from axis.directory.groups import NO_GROUPS, Groups, expand
 from axis.directory.inheritance import receiving_office
 from axis.directory.snapshot import Directory
-from axis.directory.values import Held, ReceivesBy
+from axis.directory.values import Held
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentEnvelope, Envelope, OrganId, StatusEnvelope
@@ -57,6 +57,8 @@ class Route:
     system_id: str | None  #: None while no system takes its documents
     held_reason: str | None
     group: str | None = None  #: the group through which it was addressed
+    is_holder: bool = False  #: not addressed, but it has the document that the package is about
+    to_peer: bool = False  #: whether its system is another axis
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -146,12 +148,12 @@ def admit(
         document_type=document_type_of(envelope),
         sender_office=sender_office,
     )
-    from_peer = _is_peer(system_id, directory)
+    from_peer = directory.is_peer(system_id)
     if from_peer:
-        routes = _routes_from_peer(envelope.addresses, way=way, groups=groups, system_id=system_id)
+        routes, added = _routes_from_peer(envelope, way=way, groups=groups, system_id=system_id)
     else:
         routes = _routes(envelope.addresses, way=way, groups=groups)
-    added = _routes_to_added(envelope.added, way=way, groups=groups, from_peer=from_peer)
+        added = _routes(envelope.added, way=way, groups=groups) if envelope.added else ()
     # 5. The message type: this office may send it, and each addressee accepts it.
     hold_to_type(
         types,
@@ -320,6 +322,7 @@ class _Router:
             served=resolution.code if redirected else None,
             system_id=system.system_id if system else None,
             held_reason=None if system else NO_SYSTEM,
+            to_peer=system is not None and directory.is_peer(system.system_id),
         )
 
 
@@ -351,22 +354,33 @@ def _routes(addresses: Iterable[OrganId], *, way: _Router, groups: Groups) -> tu
 
 
 def _routes_from_peer(
-    addresses: Iterable[OrganId], *, way: _Router, groups: Groups, system_id: str
-) -> tuple[Route, ...]:
+    envelope: Envelope, *, way: _Router, groups: Groups, system_id: str
+) -> tuple[tuple[Route, ...], tuple[Route, ...]]:
     """Return the routes of a package from another axis, to the offices that this axis serves.
 
     Packages from another axis are never forwarded to a third one, nor back: the sender's axis sends
     them to each axis itself, so there are no loops and no duplicates. Offices and groups that only
     the other axis knows are ignored here.
 
+    Returns:
+        the routes to the addressees, and to the receivers that an update adds. Without an addressee
+        here, the added receivers take their place. A change may have no route at all, and still
+        concern an office here that has the document.
+
     Raises:
         AxisError: ``recipient.not-here``: this axis serves none of them.
     """
-    named = tuple(addresses)
-    here = _routes_here(named, way=way, groups=groups)
-    if not here:
-        raise AxisError("recipient.not-here", system_id=system_id, addresses=", ".join(named[:5]))
-    return here
+    routes = _routes_here(envelope.addresses, way=way, groups=groups)
+    added = _routes_here(envelope.added, way=way, groups=groups)
+    if not routes and not envelope.is_change:
+        raise not_here(envelope, system_id)
+    return (routes, added) if routes else (added, ())
+
+
+def not_here(envelope: Envelope, system_id: str) -> AxisError:
+    """Return the error for a package from another axis that concerns no office of this one."""
+    addresses = ", ".join(envelope.addresses[:5])
+    return AxisError("recipient.not-here", system_id=system_id, addresses=addresses)
 
 
 def _routes_here(
@@ -379,23 +393,5 @@ def _routes_here(
             routes = _routes([address], way=way, groups=groups)
         except _NOT_OURS:
             continue
-        here |= {route.address: route for route in routes if _is_served_here(route, way.directory)}
+        here |= {route.address: route for route in routes if not route.to_peer}
     return tuple(here.values())
-
-
-def _routes_to_added(
-    addresses: Sequence[OrganId], *, way: _Router, groups: Groups, from_peer: bool
-) -> tuple[Route, ...]:
-    """Return the routes to the receivers that an update adds, if this axis serves them."""
-    if from_peer:
-        return _routes_here(addresses, way=way, groups=groups)
-    return _routes(addresses, way=way, groups=groups) if addresses else ()
-
-
-def _is_peer(system_id: str | None, directory: Directory) -> bool:
-    system = directory.systems().get(system_id or "")
-    return system is not None and system.receives_by == ReceivesBy.PEER
-
-
-def _is_served_here(route: Route, directory: Directory) -> bool:
-    return not _is_peer(route.system_id, directory)

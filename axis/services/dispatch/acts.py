@@ -230,6 +230,10 @@ def _redirect(
         if sibling.state not in _MISSED
     ):
         raise AxisError("dispatch.already-addressed", address=address)
+    # Another axis routes by the signed addresses. What it holds, its own operator can redirect.
+    may_be_there = there is not None or delivery.system_id in {None, routed.system_id}
+    if directory.is_peer(routed.system_id) and not may_be_there:
+        raise AxisError("dispatch.other-axis", address=address, system_id=routed.system_id or "")
     moved = move(
         delivery,
         Event.REDIRECT,

@@ -105,15 +105,37 @@ def with_holders(
     for kind, delivery in concerned:
         if delivery.office_id in goes_to or _outcome(kind, delivery) is not Outcome.PENDING:
             continue
-        routes[OrganId(delivery.address)] = Route(
-            address=OrganId(delivery.address),
-            office_id=delivery.office_id,
-            served=None,
-            system_id=delivery.system_id,
-            held_reason=None if delivery.system_id else NO_SYSTEM,
-        )
+        routes[OrganId(delivery.address)] = _route_of(delivery)
         goes_to[delivery.office_id] = delivery.office_id
     return replace(admission, routes=tuple(routes.values())), goes_to
+
+
+def routes_to_removed(
+    admission: Admission, concerned: Iterable[tuple[Kind, Delivery]], reached: Collection[str]
+) -> dict[str, Route]:
+    """Return by address the routes to offices that an update removes, and that do not get it.
+
+    ``admission`` and the offices in ``reached`` are the results of :func:`with_holders`.
+    """
+    routed = {route.address for route in admission.routes}
+    return {
+        delivery.address: _route_of(delivery)
+        for kind, delivery in concerned
+        if kind is Kind.REMOVAL
+        and delivery.office_id not in reached
+        and delivery.address not in routed
+    }
+
+
+def _route_of(delivery: Delivery) -> Route:
+    return Route(
+        address=OrganId(delivery.address),
+        office_id=delivery.office_id,
+        served=None,
+        system_id=delivery.system_id,
+        held_reason=None if delivery.system_id else NO_SYSTEM,
+        is_holder=True,
+    )
 
 
 def _outcome(kind: Kind, delivery: Delivery) -> Outcome:

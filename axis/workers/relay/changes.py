@@ -9,7 +9,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.admission.admit import Admission, Route
+from axis.delivery.admission.admit import Admission, Route, not_here
 from axis.delivery.changes import NOTHING, Known, Plan, named_in, plan_change, receivers_in
 from axis.delivery.course import STOPS, Kind, Outcome
 from axis.delivery.states import State
@@ -17,7 +17,7 @@ from axis.delivery.values import Delivery
 from axis.envelope.values import DocumentEnvelope
 from axis.errors import AxisError
 from axis.ledger.entry import Entry, SealedEntry, Sealer
-from axis.ledger.events import Event
+from axis.ledger.events import ADDED, RECEIVER, Event
 from axis.services.intake.identity import delivery_id_of
 from axis.store.deliveries import add_deliveries, deliveries_of, lock_deliveries, save_deliveries
 from axis.store.ledger import append
@@ -33,7 +33,12 @@ from axis.store.requests import (
     with_updates,
 )
 from axis.store.retention import packages_purged
-from axis.workers.relay.change_requests import ChangeResult, request_change, with_holders
+from axis.workers.relay.change_requests import (
+    ChangeResult,
+    request_change,
+    routes_to_removed,
+    with_holders,
+)
 from axis.workers.relay.judge import ValidatedPackage
 from axis.workers.relay.record import write_accepted, write_refused
 
@@ -85,7 +90,7 @@ def write_change(
         plan = plan_change(
             envelope,
             senders=senders,
-            known=_known(connection, judged, envelope, senders, papers),
+            known=_known(connection, judged, admission, envelope, senders, papers),
             received_at=judged.notice.received_at,
             reachable=[route.address for route in admission.added],
         )
@@ -94,21 +99,31 @@ def write_change(
     locked = lock_deliveries(connection, {asked.target.delivery_id for asked in plan.asked})
     concerned = [(asked.kind, locked[asked.target.delivery_id]) for asked in plan.asked]
     admission, goes_to = with_holders(admission, concerned, judged.offices)
+    # The sender's axis cannot know that a removed office has not fetched the document, and waits
+    # for a delivery of the update to it. That delivery is recorded, and stopped below.
+    withheld = routes_to_removed(admission, concerned, goes_to) if admission.from_peer else {}
+    admission = replace(admission, routes=(*admission.routes, *withheld.values()))
+    if not admission.routes:
+        refusal = not_here(envelope, judged.notice.system_id).refusal
+        return Change(records=write_refused(judged, refusal, sealer, now=now))
     records = write_accepted(judged, admission, sealer, about=None, follows=None, now=now)
     if plan.waits_for is not None:
         return Change(records=records, waits_for=plan.waits_for)
     if plan == NOTHING:
         return Change(records=records)
+    concerned += [
+        (Kind.REMOVAL, delivery) for delivery in records.deliveries if delivery.address in withheld
+    ]
     asked = tuple(
         request_change(
-            locked[request.target.delivery_id],
-            kind=request.kind,
+            delivery,
+            kind=kind,
             by_package=judged.notice.package_id,
             sealer=sealer,
             now=now,
-            office_id=goes_to.get(request.target.office_id),
+            office_id=goes_to.get(delivery.office_id),
         )
-        for request in plan.asked
+        for kind, delivery in concerned
     )
     added, entries = _add(connection, plan, admission, sealer, now=now)
     gets_it = {delivery.address for delivery in records.deliveries}
@@ -128,6 +143,7 @@ def write_change(
 def _known(
     connection: sa.Connection,
     judged: ValidatedPackage,
+    admission: Admission,
     envelope: DocumentEnvelope,
     senders: Collection[str],
     papers: Collection[str],
@@ -141,7 +157,7 @@ def _known(
     packages = {delivery.package_id for delivery in every}
     requests = requests_to(connection, packages)
     groups = {code for code in receivers_in(envelope) if not judged.offices.get(code)}
-    added: dict[str, str] = {route.address: route.office_id for route in _routes_to_added(judged)}
+    added: dict[str, str] = {route.address: route.office_id for route in admission.added}
     return Known(
         deliveries=deliveries,
         taken_off={key for key, kind, _ in requests if kind is Kind.REMOVAL},
@@ -155,11 +171,11 @@ def _known(
         purged=packages_purged(connection, packages) if envelope.added else (),
         offices={**{code: (office_id,) for code, office_id in added.items()}, **judged.offices},
         added=added,
+        added_at_peers={
+            route.address: route.system_id for route in admission.added if route.to_peer
+        },
+        addressed_systems={route.system_id for route in admission.routes},
     )
-
-
-def _routes_to_added(judged: ValidatedPackage) -> Sequence[Route]:
-    return judged.admission.added if judged.admission is not None else ()
 
 
 def _add(
@@ -220,6 +236,7 @@ def _new(
             served=route.served,
             system=route.system_id,
             reason=route.held_reason,
+            facts={RECEIVER: ADDED},
         )
     )
     delivery = replace(

@@ -19,7 +19,7 @@ from axis.envelope.values import (
 )
 from axis.errors import Refusal
 from axis.ledger.entry import Entry, SealedEntry, Sealer
-from axis.ledger.events import Event, event_of_status
+from axis.ledger.events import HOLDER, RECEIVER, Event, event_of_status
 from axis.services.intake.identity import delivery_id_of
 from axis.store.messages import MessageRecord
 from axis.store.parts import PackagePart
@@ -179,6 +179,7 @@ def _consignment(
     now: datetime,
 ) -> SealedEntry:
     held = route.held_reason is not None
+    group = {"group": route.group} if route.group else None
     return sealer.seal(
         Entry(
             event=Event.CONSIGNMENT_HELD if held else Event.CONTENT_CONSIGNMENT,
@@ -190,7 +191,7 @@ def _consignment(
             served=route.served,
             system=route.system_id,
             reason=route.held_reason,
-            facts={"group": route.group} if route.group else None,
+            facts={RECEIVER: HOLDER} if route.is_holder else group,
         )
     )
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from uuid import UUID
 
-from axis.delivery.course import STOPS, Outcome
+from axis.delivery.course import STOPS, Kind, Outcome
 from axis.delivery.states import State
 from axis.delivery.values import Delivery, Package
 from axis.envelope.values import BusinessType, StatusEnvelope
@@ -203,6 +203,11 @@ def an_update_reaches_whom_it_adds(moment: Moment) -> Iterator[str]:
             and document.document_id == target
             and document.received_at < package.received_at
         }
+        versions = documents | {  # it gets the latest one
+            request.package_id
+            for request in records.requests
+            if request.kind is Kind.UPDATE and request.target_package_id in documents
+        }
         stopped = {  # by a package that was sent after the update and judged in the same batch
             request.delivery_id
             for request in records.requests
@@ -211,7 +216,7 @@ def an_update_reaches_whom_it_adds(moment: Moment) -> Iterator[str]:
         for address in envelope.added if documents else ():
             has_some = any(
                 delivery.address == address
-                and delivery.package_id in documents | {package.id}
+                and delivery.package_id in versions | {package.id}
                 and (
                     delivery.state in WAITS
                     or delivery.fetched_at is not None

@@ -222,6 +222,7 @@ def operate(act: str, system: str, to: str | None = None) -> Event:
 
 def _purge(world: World) -> Effects:
     world.pass_time(timedelta(days=31))
+    product.note_scheduler(world.home, now=world.now)
     product.forget_bodies(world.home, days=30, now=world.now)
     return Effects()
 

@@ -117,6 +117,12 @@ def _envelopes() -> Mapping[str, Envelope]:
         "the update of the letter that adds the town": _update(
             25, letter, CITY, FAR, added=(TOWN,), removed=()
         ),
+        "the update that adds the far office": _update(
+            26, circular, CITY, added=(FAR,), removed=()
+        ),
+        "the update of the letter that removes the far office": _update(
+            27, letter, CITY, added=(), removed=(FAR,)
+        ),
         "the replacement": _document(31, CITY, TOWN, business=replacement),
         "status 13 to the town": status(
             StatusCode.RECALL_REQUESTED, circular, reporter=MINISTRY, target=TOWN

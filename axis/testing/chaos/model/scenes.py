@@ -234,6 +234,20 @@ SCENES: Final = {
             events=("the link works", "send the update of the letter that adds the town"),
         ),
         Scene(
+            name="office added over the link",
+            start=("send the circular",),
+            events=("send the update that adds the far office", "the link works", *_FAR_TAKES),
+        ),
+        Scene(
+            name="office removed over the link",
+            start=("send the letter", "the link works"),
+            events=(
+                "send the update of the letter that removes the far office",
+                "the link works",
+                "the far office's system fetches",
+            ),
+        ),
+        Scene(
             name="proxy",
             start=("send the letter", "the link works"),
             events=(

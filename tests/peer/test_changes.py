@@ -1,0 +1,94 @@
+"""Updates and redirections that concern an office at another axis."""
+
+from datetime import UTC, datetime
+from uuid import uuid4
+
+import pytest
+from msgspec import structs
+
+from axis.delivery.states import State
+from axis.envelope.values import Business, BusinessType, Receiver, ReceiverType
+from axis.services.dispatch.acts import Act, Order, perform
+from tests.peer.axes import PROVINCE, ask_now, delivery, letter, send
+from tests.peer.test_refusals import assign, outcomes, refusals, take
+from tests.relay.papers import G22, H14, H41, document, package
+
+G17 = "000.00.00.G17"
+
+
+def update(axis, code, kind, *, to):
+    business = Business(
+        doc_type=BusinessType.UPDATE,
+        document_id=document(1).document_id,
+        receivers=(Receiver(organ_id=code, receiver_type=kind),),
+    )
+    envelope = structs.replace(document(2, to=to), business=business)
+    return axis.installation.sign(G22, package(envelope))
+
+
+def open_at_province(nation):
+    ask_now(nation)
+    nation.link()
+    return nation.count("delivery", f"system_id = '{PROVINCE}' and state in ('routed', 'fetched')")
+
+
+@pytest.mark.parametrize("to", [(H14,), (H14, H41)])
+def test_added_office_gets_the_update_if_its_axis_never_had_the_document(pair, to):
+    nation, province = pair
+    send(nation, letter(nation, to=(H14,)))
+    adds = update(nation, H41, ReceiverType.ADDED, to=to)
+    sent = send(nation, adds)
+    nation.link()
+    assert take(province) == [adds]
+    assert open_at_province(nation) == 0
+    assert delivery(nation, sent).state is State.CONFIRMED
+    assert refusals(nation) == []
+
+
+@pytest.mark.parametrize(("to", "gets_original"), [((H14,), False), ((H14, H41), True)])
+def test_both_axes_give_an_added_office_the_same_version(pair, to, gets_original):
+    nation, province = pair
+    assign(nation, PROVINCE, G17)
+    assign(province, "nghean", G17)
+    original = letter(nation, to=(H14, H41))
+    first = send(nation, original)
+    nation.link()
+    assert take(province) == [original]
+    adds = update(nation, G17, ReceiverType.ADDED, to=to)
+    second = send(nation, adds)
+    nation.link()
+    assert sorted(take(province)) == sorted([adds, original] if gets_original else [adds])
+    assert open_at_province(nation) == 0
+    assert delivery(nation, first if gets_original else second, G17).state is State.CONFIRMED
+
+
+@pytest.mark.parametrize("has_it", [False, True])
+def test_removed_office_at_another_axis_is_asked_or_gets_nothing(pair, has_it):
+    nation, province = pair
+    first = send(nation, letter(nation, to=(H14, H41)))
+    nation.link()
+    if has_it:
+        take(province)
+    removes = update(nation, H41, ReceiverType.REMOVED, to=(H14,))
+    second = send(nation, removes)
+    nation.link()
+    assert take(province) == ([removes] if has_it else [])
+    assert open_at_province(nation) == 0
+    assert delivery(nation, first).state is (State.CONFIRMED if has_it else State.RECALLED)
+    assert sorted(outcomes(nation, second)) == ["pending", "pending" if has_it else "stopped"]
+
+
+def test_redirection_to_an_office_at_another_axis_is_refused(pair):
+    nation, _ = pair
+    sent = send(nation, letter(nation, to=(H14,)))
+    done = perform(
+        nation.installation.engine,
+        nation.installation.sealer,
+        Order(act=Act.REDIRECT, who="operator", why="wrong office", to=H41),
+        [delivery(nation, sent, H14).id],
+        chosen={},
+        act_id=uuid4(),
+        now=datetime.now(UTC),
+    )
+    assert [refusal.code for _, refusal in done.refused] == ["dispatch.other-axis"]
+    assert delivery(nation, sent, H14).state is State.ROUTED
