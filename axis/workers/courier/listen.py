@@ -80,15 +80,14 @@ class Listener:
             await declare_topology(channel)
             await declare_system_queues(channel, sorted(systems))
             tasks: list[asyncio.Task[object]] = [asyncio.create_task(self._changed.wait())]
-            for system_id in sorted(systems):
-                for lane in Lane:
-                    queue = system_queue(system_id, lane)
-                    consumer = BatchConsumer(channel, queue, prefetch=_BATCH)
-                    await consumer.start()
-                    work = self._consume(consumer, system_id, queue, stop)
-                    task: asyncio.Task[object] = asyncio.create_task(work)
-                    tasks.append(task)
             try:
+                for system_id in sorted(systems):
+                    for lane in Lane:
+                        queue = system_queue(system_id, lane)
+                        consumer = BatchConsumer(channel, queue, prefetch=_BATCH)
+                        await consumer.start()
+                        work = self._consume(consumer, system_id, queue, stop)
+                        tasks.append(asyncio.create_task(work))
                 done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
                 for ended in done:
                     ended.result()
