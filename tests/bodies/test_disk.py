@@ -6,10 +6,12 @@ import hashlib
 import os
 from contextlib import suppress
 from pathlib import Path
+from uuid import uuid4
 
 import pytest
 
-from axis.store.bodies import DiskBodies
+from axis.settings import Settings
+from axis.store.bodies import DiskBodies, open_bodies
 from axis.store.bodies.disk import INCOMING
 from axis.store.bodies.errors import BodyCorruptError, BodyStoreFullError
 
@@ -89,3 +91,30 @@ def test_file_and_folders_are_synced_before_the_promise(
     assert synced[1] == str(target.parent)  # the new name
     # The names of the folders, before the store returns.
     assert synced[2:] == [str(target.parent.parent), str(bodies.root)]
+
+
+def test_process_that_starts_while_the_disk_is_not_mounted_stores_nothing(tmp_path: Path) -> None:
+    settings = Settings(home=str(tmp_path))
+    running = open_bodies(settings)
+    before = running.put(b"before")
+    disk = running.root.rename(tmp_path / "disk")
+    running.root.mkdir()
+    started = open_bodies(settings)
+    for store in (running, started):
+        with pytest.raises(BodyStoreFullError):
+            store.put(b"meanwhile")
+        with pytest.raises(BodyStoreFullError):
+            store.uploads.create(uuid4())
+        with pytest.raises(BodyStoreFullError):
+            store.has(before.digest)
+    disk.rename(running.root)  # fails if anything was written there
+    assert started.read(started.put(b"after").digest) == b"after"
+    assert started.read(before.digest) == b"before"
+
+
+def test_store_that_was_restored_without_its_temporary_folder_opens(tmp_path: Path) -> None:
+    settings = Settings(home=str(tmp_path))
+    first = open_bodies(settings)
+    first.put(b"before")
+    (first.root / INCOMING).rmdir()
+    assert first.has(open_bodies(settings).put(b"after").digest)

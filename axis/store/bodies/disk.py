@@ -92,13 +92,15 @@ class DiskWriter:
 class DiskBodies:
     """A content-addressed store below one folder."""
 
-    def __init__(self, root: Path, *, least_free: int = 0) -> None:
+    def __init__(self, root: Path, *, least_free: int = 0, create: bool = True) -> None:
+        """Open the store. Without ``create``, an empty folder is a disk that is not mounted."""
         self.root = root
         self.room = Room(root, least_free)
         self._folders: set[str] = set()  #: that are known to be durable
-        with _disk_errors():
-            (root / INCOMING).mkdir(parents=True, exist_ok=True)
-            close_to_others(root)
+        if create or self._has_bodies():
+            with _disk_errors():
+                (root / INCOMING).mkdir(parents=True, exist_ok=True)
+                close_to_others(root)
 
     @property
     def uploads(self) -> DiskUploads:
@@ -122,7 +124,7 @@ class DiskBodies:
         Raises:
             BodyStoreFullError: the disk is full, read-only or failing.
         """
-        with _disk_errors():
+        with self._writing():
             file = tempfile.NamedTemporaryFile(dir=self.root / INCOMING, delete=False)  # noqa: SIM115
         return DiskWriter(self, file)
 
@@ -137,7 +139,7 @@ class DiskBodies:
         digest = hashlib.sha256(body).digest()
         # Paths are plain text, because path objects take a fifth of its processor time.
         file = f"{self.root}/{INCOMING}/{secrets.token_hex(16)}"
-        with _disk_errors():
+        with self._writing():
             descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
             try:
                 # 1. Write and sync. A crash here leaves a temporary file in incoming/.
@@ -217,8 +219,7 @@ class DiskBodies:
         with _disk_errors():
             if self.path_of(digest).exists():
                 return True
-            if not (self.root / INCOMING).is_dir():
-                raise BodyStoreFullError(reason=f"{self.root} is gone")
+            self.check_mounted()
             return False
 
     def size_of(self, digest: bytes) -> int:
@@ -265,9 +266,16 @@ class DiskBodies:
         folder = f"{above}/{name[2:4]}"
         with _disk_errors():
             is_new = folder not in self._folders
-            if is_new:
-                Path(folder).mkdir(parents=True, exist_ok=True)
-            os.replace(file, f"{folder}/{name}")  # noqa: PTH105  see put()
+            try:
+                if above not in self._folders:
+                    self.check_mounted()
+                    _make_folder(above)
+                if is_new:
+                    _make_folder(folder)
+                os.replace(file, f"{folder}/{name}")  # noqa: PTH105  see put()
+            except FileNotFoundError:
+                self._folders.clear()  # it may be another disk now, such as a restored one
+                raise
             # Only after this sync does the new name survive a crash. The innermost folder comes
             # first: syncing it also writes its creation, which leaves little for the others.
             _sync_folder(folder)
@@ -302,10 +310,33 @@ class DiskBodies:
         Callers only read bodies that were stored, so an empty store means that its disk is not
         mounted.
         """
-        with suppress(OSError):
-            if any(len(folder.name) == _FOLDER_DIGITS for folder in self.root.iterdir()):
-                return BodyMissingError(digest=digest.hex())
+        if self._has_bodies():
+            return BodyMissingError(digest=digest.hex())
         return BodyStoreFullError(reason=f"{self.root} holds no bodies; is its disk mounted?")
+
+    def _has_bodies(self) -> bool:
+        with suppress(OSError):
+            return any(len(folder.name) == _FOLDER_DIGITS for folder in self.root.iterdir())
+        return False
+
+    def check_mounted(self) -> None:
+        """Check that the folder is the store, and not the place where its disk is to be mounted.
+
+        Raises:
+            BodyStoreFullError: the store is not there.
+        """
+        if not (incoming := self.root / INCOMING).is_dir():
+            reason = f"{incoming} is missing: mount its disk, or create it to begin an empty store"
+            raise BodyStoreFullError(reason=reason)
+
+    @contextmanager
+    def _writing(self) -> Iterator[None]:
+        with _disk_errors():
+            try:
+                yield
+            except FileNotFoundError:
+                self.check_mounted()
+                raise
 
     def path_of(self, digest: bytes) -> Path:
         """Return the path of a body, whether it exists or not."""
@@ -324,6 +355,11 @@ def _disk_errors() -> Iterator[None]:
 def _read(file: IO[bytes], size: int = -1) -> bytes:
     with _disk_errors():
         return file.read(size)
+
+
+def _make_folder(folder: str) -> None:
+    with suppress(FileExistsError):
+        os.mkdir(folder)  # noqa: PTH102  see put()
 
 
 def _sync_folder(folder: str) -> None:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import configparser
+import hashlib
 import os
 import secrets
+from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
@@ -41,7 +43,16 @@ def open_bodies(settings: Settings) -> Bodies:
     root = settings.path(settings.bodies.path)
     if settings.bodies.url:
         return _open_s3(settings, root)
-    return DiskBodies(root, least_free=settings.intake.free_bytes)
+    # A store is created once. Created again while its disk is not mounted, it would take bodies
+    # that disappear when the disk is back. The marker is outside it, one for each path.
+    name = hashlib.sha256(os.fsencode(settings.bodies.path)).hexdigest()[:8]
+    marker = settings.path(f".bodies-{name}")
+    is_new = not os.path.exists(marker)  # noqa: PTH110  a Path raises where it may not look
+    bodies = DiskBodies(root, least_free=settings.intake.free_bytes, create=is_new)
+    if is_new:
+        with suppress(OSError):  # a home that may only be read
+            marker.touch(mode=0o600)
+    return bodies
 
 
 def check_bodies(settings: Settings) -> None:

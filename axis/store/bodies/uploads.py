@@ -39,6 +39,7 @@ class DiskUploads:
             BodyStoreFullError: the disk does not take it.
         """
         with _disk_errors():
+            self._bodies.check_mounted()
             self._folder.mkdir(exist_ok=True)
             self._path(upload_id).touch(exist_ok=False)
             _sync(self._folder)
@@ -52,6 +53,7 @@ class DiskUploads:
         try:
             return self._path(upload_id).stat().st_size
         except FileNotFoundError as error:
+            self._bodies.check_mounted()
             raise UploadGoneError(upload_id=str(upload_id)) from error
 
     @contextmanager
@@ -117,6 +119,7 @@ class DiskUploads:
         try:
             file = self._path(upload_id).open(mode, buffering=0)
         except FileNotFoundError as error:
+            self._bodies.check_mounted()
             raise UploadGoneError(upload_id=str(upload_id)) from error
         except OSError as error:
             raise BodyStoreFullError(reason=error.strerror or str(error)) from error
