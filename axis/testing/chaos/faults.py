@@ -16,11 +16,11 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from axis.errors import AxisError
-from axis.services.opening import open_sealer
+from axis.services.opening import open_bodies, open_sealer
 from axis.store.alarms import alarms
 from axis.store.engine import transaction
 from axis.testing.chaos.installation import SoakInstallation
-from axis.testing.chaos.proxy import Mode
+from axis.testing.chaos.proxy import Mode, Proxy
 from axis.workers.clock.process import Clock
 
 #: Shortest and longest duration of a fault, in seconds.
@@ -62,42 +62,38 @@ def kill_postgresql(installation: SoakInstallation, chance: random.Random) -> bo
 
 def cut_rabbitmq(installation: SoakInstallation, _chance: random.Random) -> bool:
     """Reset all connections to RabbitMQ."""
-    return installation.amqp.cut() > 0
+    return _until(lambda: installation.amqp.cut() > 0)
 
 
 def cut_postgresql(installation: SoakInstallation, _chance: random.Random) -> bool:
     """Reset all connections to PostgreSQL."""
-    return installation.database.cut() > 0
+    return _until(lambda: installation.database.cut() > 0)
 
 
 def blackhole_rabbitmq(installation: SoakInstallation, chance: random.Random) -> bool:
     """Drop all bytes between the axis and RabbitMQ, then reset the connections."""
-    before = installation.amqp.seen.swallowed_bytes
-    installation.amqp.mode = Mode.BLACKHOLE
-    _last(chance)
-    installation.amqp.mode = Mode.PASS
-    installation.amqp.cut()
-    return installation.amqp.seen.swallowed_bytes > before
+    return _drop_bytes(installation.amqp, Mode.BLACKHOLE, chance)
 
 
 def deafen_rabbitmq(installation: SoakInstallation, chance: random.Random) -> bool:
     """Drop all bytes from RabbitMQ, so that confirms are lost but messages arrive."""
-    before = installation.amqp.seen.swallowed_bytes
-    installation.amqp.mode = Mode.DEAF
-    _last(chance)
-    installation.amqp.mode = Mode.PASS
-    installation.amqp.cut()
-    return installation.amqp.seen.swallowed_bytes > before
+    return _drop_bytes(installation.amqp, Mode.DEAF, chance)
 
 
 def blackhole_postgresql(installation: SoakInstallation, chance: random.Random) -> bool:
     """Drop all bytes between the axis and PostgreSQL, then reset the connections."""
-    before = installation.database.seen.swallowed_bytes
-    installation.database.mode = Mode.BLACKHOLE
+    return _drop_bytes(installation.database, Mode.BLACKHOLE, chance)
+
+
+def _drop_bytes(proxy: Proxy, mode: Mode, chance: random.Random) -> bool:
+    before = proxy.seen.swallowed_bytes
+    proxy.mode = mode
     _last(chance)
-    installation.database.mode = Mode.PASS
-    installation.database.cut()
-    return installation.database.seen.swallowed_bytes > before
+    # After the previous fault, all processes may be waiting to connect again.
+    dropped = _until(lambda: proxy.seen.swallowed_bytes > before)
+    proxy.mode = Mode.PASS
+    proxy.cut()
+    return dropped
 
 
 def lose_commit(installation: SoakInstallation, _chance: random.Random) -> bool:
@@ -123,10 +119,10 @@ def hide_bodies(installation: SoakInstallation, chance: random.Random) -> bool:
     bodies = installation.settings.path(installation.settings.bodies.path)
     aside = bodies.with_name("bodies.aside")
     bodies.rename(aside)
+    bodies.mkdir(exist_ok=True)  # the mount point
+    open_bodies(installation.settings)  # as a process does that starts now
     _last(chance)
-    if bodies.exists():  # it was created again in the meantime
-        shutil.copytree(bodies, aside, dirs_exist_ok=True)
-        shutil.rmtree(bodies)
+    shutil.rmtree(bodies)  # mounting hides what was written there
     aside.rename(bodies)
     return True
 

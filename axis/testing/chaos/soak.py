@@ -17,7 +17,14 @@ from typing import Any, Final
 import sqlalchemy as sa
 
 from axis.broker.connection import connected, open_channel
-from axis.broker.topology import PARKED_QUEUE, UNROUTED_QUEUE, intake_queue, system_queue
+from axis.broker.topology import (
+    PARKED_QUEUE,
+    UNROUTED_QUEUE,
+    declare_system_queues,
+    declare_topology,
+    intake_queue,
+    system_queue,
+)
 from axis.delivery.lanes import Lane
 from axis.errors import AxisError
 from axis.ledger.merkle import leaf_hash
@@ -39,10 +46,11 @@ from axis.testing.chaos.proxy import Mode
 
 #: Time limit for the axis to finish all work after the last fault.
 HEALING_S: Final = 180.0
-#: When the queues are checked for a leader during recovery, and the time limit of that check.
+#: Time limit for all queues to have a leader after the last fault.
 LEADER_S: Final = 30.0
 #: How often a kind of fault is tried until it really happens.
 _TRIES: Final = 4
+_UNFINISHED: Final = ("held", "routed", "fetched", "parked")
 
 
 @dataclass(slots=True)
@@ -132,26 +140,7 @@ async def _run(
                 task.result()  # an exception in a simulated office is a bug of this test
     sending.set()
     await asyncio.gather(*senders)
-    # Recovery: the axis must finish by itself. The only intervention is what an operator does if
-    # RabbitMQ left a queue without a leader after a kill: restart it.
-    installation.amqp.mode = installation.database.mode = Mode.PASS
-    began = time.monotonic()
-    asked = restarted = False
-    while time.monotonic() < began + HEALING_S:
-        if time.monotonic() > began + LEADER_S and not asked:
-            asked, restarted = True, not await all_queues_answer(installation)
-            if restarted:
-                say("a queue has no leader: RabbitMQ is started again")
-                await asyncio.to_thread(installation.rabbitmq.kill)
-                await asyncio.to_thread(installation.rabbitmq.start)
-        left = await offices.look_once()
-        waiting = await asyncio.to_thread(count_unfinished, installation)
-        if not left and waiting == 0:
-            break
-        say(f"healing: {left} without an answer, {waiting} not done")
-        await asyncio.sleep(2)
-    report.figures["healing_s"] = round(time.monotonic() - began, 1)
-    report.figures["rabbitmq_restarted"] = int(restarted)
+    await _recover(installation, offices, report, say)
     receiving.set()
     await asyncio.gather(*receivers)
     mending.cancel()
@@ -159,6 +148,35 @@ async def _run(
     report.figures["parked_notices"], report.figures["unrouted_notices"] = await count_set_aside(
         installation
     )
+
+
+async def _recover(
+    installation: SoakInstallation, offices: Offices, report: Report, say: Callable[[str], None]
+) -> None:
+    """Wait until the axis has finished all work by itself.
+
+    The only intervention is what an operator does if RabbitMQ left a queue without a leader after a
+    kill: restart it. That is looked for at once, and the time limit counts from after it.
+    """
+    installation.amqp.mode = installation.database.mode = Mode.PASS
+    began = time.monotonic()
+    restarted = not await all_queues_answer(installation)
+    if restarted:
+        say("a queue has no leader: RabbitMQ is started again")
+        await asyncio.to_thread(installation.rabbitmq.kill)
+        await asyncio.to_thread(installation.rabbitmq.start)
+    until = time.monotonic() + HEALING_S
+    while time.monotonic() < until:
+        left = await offices.look_once()
+        waiting = await asyncio.to_thread(count_unfinished, installation)
+        if not left and waiting == 0:
+            break
+        say(f"healing: {left} without an answer, {waiting} not done")
+        await asyncio.sleep(2)
+    else:
+        report.wrong.append(f"the work was not finished {HEALING_S:.0f} s after the last fault")
+    report.figures["healing_s"] = round(time.monotonic() - began, 1)
+    report.figures["rabbitmq_restarted"] = int(restarted)
 
 
 async def _mend(installation: SoakInstallation, stop: asyncio.Event) -> None:
@@ -199,6 +217,9 @@ async def all_queues_answer(installation: SoakInstallation) -> bool:
             connected(installation.settings.amqp.url, name="soak, looks") as connection,
         ):
             channel = await open_channel(connection, confirms=False)
+            # Its data may have been deleted just now.
+            await declare_topology(channel)
+            await declare_system_queues(channel, sorted(SYSTEMS))
             for queue in queues:
                 await channel.basic_get(queue, no_ack=False)
     except (AxisError, TimeoutError):
@@ -243,6 +264,7 @@ def evaluate(installation: Installation, offices: Offices, report: Report) -> No
     }
     twice = {min(keys) for keys in expected if sum(truth.kept[key] for key in keys) > 1}
     from_nothing = {key for key in truth.kept if key not in possible}
+    waiting = {key for key in possible if states.get(key) in _UNFINISHED}
     given_out = {key for key in recalled if truth.kept[key]}
     report.figures |= {
         "papers": len(truth.sent),
@@ -259,6 +281,7 @@ def evaluate(installation: Installation, offices: Offices, report: Report) -> No
         "recalled": len(recalled),
         "lost": len(lost),
         "duplicated": len(twice) + len(rows) - len(states),
+        "left_waiting": len(waiting),
         "from_nothing": len(from_nothing),
         "notices_pushed": installation.endpoint.notices,
         "repeats_seen": truth.repeats,
@@ -269,6 +292,7 @@ def evaluate(installation: Installation, offices: Offices, report: Report) -> No
     for name, keys in (
         ("lost", lost),
         ("duplicated", twice),
+        ("left waiting", waiting),
         ("from nothing", from_nothing),
         ("recalled and given out", given_out),
     ):
