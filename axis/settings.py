@@ -58,7 +58,7 @@ class RelaySettings(Section, frozen=True):
     workers: int = 1  #: processes that share the work
     examiners: int = 1  #: processes of each worker that read, and one for what is urgent; 0: none
     batch: int = 250  #: packages per transaction, at most
-    gather_ms: int = 5  #: how long a batch that is not full waits for more, while more comes
+    gather_ms: int = 0  #: how long a batch that is not full waits for more, while more comes
     prefetch: int = 750  #: packages that RabbitMQ hands to a worker before they are acknowledged
 
 

@@ -42,7 +42,7 @@ class Outcome:
 
 @dataclass(slots=True, kw_only=True)
 class Examined:
-    """A batch that was examined, and is recorded only if it is a lone package."""
+    """A batch that was examined, and is recorded only if it is small."""
 
     batch: list[Taken]
     judged: list[tuple[Taken, ValidatedPackage]]
@@ -57,6 +57,11 @@ class Examined:
         self.outcome.aside += later.outcome.aside
         self.outcome.parked += later.outcome.parked
         self.outcome.stages.add(later.outcome.stages.cpu_s)
+
+    @property
+    def is_one_part(self) -> bool:
+        """Whether its deliveries fit into one transaction."""
+        return sum(_deliveries(package) for _, package in self.judged) <= DELIVERIES
 
     def parts(self, most: int = DELIVERIES) -> Iterator[Examined]:
         """Split the batch into parts for one transaction each, in order of arrival.

@@ -84,7 +84,7 @@ class Pipeline:
     async def examine(self, batch: Sequence[Taken], *, record: bool = False) -> Examined:
         """Examine a batch; the one before it may be recorded meanwhile.
 
-        With ``record`` it is recorded at once, in the same thread: for a lone package, a second
+        With ``record`` it is recorded at once, in the same thread: for a few packages, a second
         thread costs more than it saves. If that fails, :meth:`finish` does it.
 
         Raises:
@@ -96,7 +96,7 @@ class Pipeline:
         def work() -> Examined:
             judged = self._judge_all(batch, outcome)
             examined = Examined(batch=list(batch), judged=judged, outcome=outcome)
-            if record and judged:
+            if record and judged and examined.is_one_part:
                 with suppress(Exception):
                     examined.committed = self._record(judged, outcome)
             return examined

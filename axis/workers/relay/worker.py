@@ -26,7 +26,7 @@ from axis.store.errors import DatabaseUnavailableError
 from axis.workers.relay.batch_queue import BatchQueue, side_by_side
 from axis.workers.relay.batches import Outcome
 from axis.workers.relay.examiners import Examiners
-from axis.workers.relay.pipeline import Pipeline
+from axis.workers.relay.pipeline import GROUP, Pipeline
 from axis.workers.relay.reference import ReferenceSource
 
 log = logging.getLogger(__name__)
@@ -142,11 +142,11 @@ class Worker:
                 size=relay.batch, gather_s=relay.gather_ms / 1000, stop=stop
             ):
                 is_suspect = batch[0].tries > TRIES_IN_COMPANY
-                if is_suspect:
-                    # It may crash the worker: finish all other packages first.
+                # A small batch is examined and recorded in one step, while the next one fills.
+                is_small = len(batch) < min(GROUP, relay.batch)
+                if is_small or is_suspect:  # a suspect may crash the worker: finish all others
                     await line.until_idle()
-                is_lone = len(batch) == 1 and line.is_idle
-                await line.put(await pipeline.examine(batch, record=is_lone))
+                await line.put(await pipeline.examine(batch, record=is_small))
                 if is_suspect:
                     await line.until_idle()  # the next message comes when this one is done
         finally:
