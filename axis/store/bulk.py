@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+import itertools
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from functools import cache, lru_cache
 from typing import Any, Final, NamedTuple
 from uuid import UUID
@@ -28,20 +30,32 @@ def insert_rows(
     binds = [table.c[name].type.dialect_impl(dialect).bind_processor(dialect) for name in names]
     columns = ", ".join(names)
     statement = f"copy {table.name} ({columns}) from stdin"
-    driver = connection.connection.driver_connection
-    assert driver is not None  # noqa: S101  a connection that is checked out has its driver's
+    with _cursor(connection, statement) as cursor, cursor.copy(statement) as copy:
+        for row in rows:
+            copy.write_row(
+                [
+                    bind(row[name]) if bind is not None else row[name]
+                    for name, bind in zip(names, binds, strict=True)
+                ]
+            )
+
+
+@contextmanager
+def _cursor(connection: sa.Connection, statement: str) -> Iterator[Any]:
+    """Yield a cursor of the driver for a statement; its errors are raised as SQLAlchemy's.
+
+    Parameters are ``$1``, ``$2`` …: with more than 50 of its own, the driver parses the text anew
+    each time.
+    """
+    from psycopg import RawCursor
+
+    driver: Any = connection.connection.driver_connection
     try:
-        with driver.cursor() as cursor, cursor.copy(statement) as copy:
-            for row in rows:
-                copy.write_row(
-                    [
-                        bind(row[name]) if bind is not None else row[name]
-                        for name, bind in zip(names, binds, strict=True)
-                    ]
-                )
+        with RawCursor(driver) as cursor:
+            yield cursor
     except driver_errors() as error:
         raise sa.exc.DBAPIError.instance(
-            statement, None, error, driver_errors(), dialect=dialect
+            statement, None, error, driver_errors(), dialect=connection.dialect
         ) from error
 
 
@@ -86,9 +100,9 @@ class NewRows(NamedTuple):
     rows: Sequence[Sequence[Any]]  #: values in the order of the columns, of the driver's own types
 
 
-#: Up to so many rows are inserted by one statement. It takes a fifth of the time of COPY, which
+#: Up to so many rows are inserted by one statement. It takes less time than COPY, which
 #: needs two round trips for each table, and pays only for many rows.
-FEW: Final = 16
+FEW: Final = 32
 
 
 def insert_together(connection: sa.Connection, new: Sequence[NewRows]) -> None:
@@ -104,17 +118,19 @@ def insert_together(connection: sa.Connection, new: Sequence[NewRows]) -> None:
     elif new:
         tables = tuple((part.table, tuple(part.columns.items()), len(part.rows)) for part in new)
         values = tuple(value for part in new for row in part.rows for value in row)
-        connection.exec_driver_sql(_inserts(tables), values)
+        statement = _inserts(tables)
+        with _cursor(connection, statement) as cursor:
+            cursor.execute(statement, values)
 
 
 @lru_cache(maxsize=256)
 def _inserts(tables: Sequence[tuple[str, Sequence[tuple[str, str]], int]]) -> str:
     """Return one statement that inserts so many rows into each of the tables."""
-    inserts = []
+    inserts, numbers = [], itertools.count(1)
     for table, columns, count in tables:
         names = ", ".join(name for name, _ in columns)
-        row = ", ".join(f"%b::{kind}" for _, kind in columns)
-        values = ", ".join([f"({row})"] * count)
+        rows = (", ".join(f"${next(numbers)}::{kind}" for _, kind in columns) for _ in range(count))
+        values = ", ".join(f"({row})" for row in rows)
         inserts.append(f"insert into {table} ({names}) values {values}")  # noqa: S608  constants only
     *before, last = inserts
     named = ", ".join(f"part_{number} as ({insert})" for number, insert in enumerate(before))
@@ -125,17 +141,10 @@ def _copy_rows(connection: sa.Connection, new: NewRows) -> None:
     """Insert many rows by binary COPY; the types save the driver from choosing one each time."""
     statement = f"copy {new.table} ({', '.join(new.columns)}) from stdin (format binary)"
     types = ["text" if kind == "json" else kind for kind in new.columns.values()]
-    driver = connection.connection.driver_connection
-    assert driver is not None  # noqa: S101  a connection that is checked out has its driver's
-    try:
-        with driver.cursor() as cursor, cursor.copy(statement) as copy:
-            copy.set_types(types)
-            for row in new.rows:
-                copy.write_row(row)
-    except driver_errors() as error:
-        raise sa.exc.DBAPIError.instance(
-            statement, None, error, driver_errors(), dialect=connection.dialect
-        ) from error
+    with _cursor(connection, statement) as cursor, cursor.copy(statement) as copy:
+        copy.set_types(types)
+        for row in new.rows:
+            copy.write_row(row)
 
 
 def upsert(connection: sa.Connection, table: sa.Table) -> Any:
@@ -186,10 +195,11 @@ def change(table: sa.Table, columns: dict[str, str]) -> str:
 
 
 #: Marks deliveries whose notices are in RabbitMQ, except those that are locked or were fetched.
+#: ``is not distinct from`` keeps the planner from reading the index of all open deliveries.
 MARK_OFFERED: Final = """
 update delivery set offered_at = %b::timestamptz where id in (
   select id from delivery
-  where id = any(%b::uuid[]) and state = 'routed' and offered_at is null
+  where id = any(%b::uuid[]) and state is not distinct from 'routed' and offered_at is null
   order by id for update skip locked
 )
 """

@@ -70,9 +70,11 @@ WITH_BODIES = (
     .outerjoin(BODY_PURGE, BODY_PURGE.c.package_id == DELIVERY.c.package_id)
     .where(DELIVERY.c.id.in_(sa.bindparam("ids", expanding=True)))
 )
+#: Packages are looked up one by one: a join, prepared while the table is small, would read it all.
 _WITH_BODIES: Final = f"""
 select {", ".join(f"d.{name}" for name in _FIELDS)}, p.digest, p.size_bytes, gone.package_id
-from delivery d join package p on p.id = d.package_id
+from delivery d
+cross join lateral (select digest, size_bytes from package where id = d.package_id limit 1) p
 left join body_purge gone on gone.package_id = d.package_id
 where d.id = any(%b::uuid[])
 """  # noqa: S608  constants only

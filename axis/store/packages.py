@@ -35,9 +35,13 @@ _NAMES: Final = tuple(name for name in Package.__slots__ if name != "refusal")
 _PLAIN: Final = attrgetter(*_NAMES)
 _JUDGED: Final = among(PACKAGE, ("id", "accepted", "received_at"), locked=False)
 _SENDERS: Final = among(PACKAGE, ("id", "system_id"), locked=False)
+# Arrays stand in subqueries, which hide their length from the planner. It would otherwise find a
+# short array cheaper than its prepared plan, and plan again each time: ten times the work of a run.
 _EARLIER: Final = """
 select wanted.name, wanted.sender, package.id
-from (select distinct * from unnest(%b::text[], %b::text[]) as pair(name, sender)) wanted
+from (
+  select distinct * from unnest((select %b::text[]), (select %b::text[])) as pair(name, sender)
+) wanted
 cross join lateral (
   select id from package p
   where p.document_id = wanted.name and p.sender_office = wanted.sender
@@ -48,9 +52,11 @@ cross join lateral (
 #: The first number of PostgreSQL's advisory locks for DocumentIds.
 _DOCUMENT_IDS: Final = 16
 _JUDGED_AND_EARLIER: Final = f"""
-select id, accepted, received_at, null as name, null as sender from ({_JUDGED}) judged
+select id, accepted, received_at, null as name, null as sender
+from unnest((select %b::uuid[])) as wanted
+cross join lateral (select * from package where id = wanted limit 1) judged
 union all select id, null, null, name, sender from ({_EARLIER}) earlier
-union all select null, null, null, null, null from unnest(%b::int[]) as key
+union all select null, null, null, null, null from unnest((select %b::int[])) as key
   where pg_advisory_xact_lock_shared({_DOCUMENT_IDS}, key)::text <> ''
 """  # noqa: S608  constants only
 _LOCK_ALONE: Final = f"""

@@ -341,7 +341,7 @@ class DiskBodies:
     def path_of(self, digest: bytes) -> Path:
         """Return the path of a body, whether it exists or not."""
         name = digest.hex()
-        return self.root / name[:2] / name[2:4] / name
+        return self.root / f"{name[:2]}/{name[2:4]}/{name}"
 
 
 @contextmanager
