@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import gc
 import io
 import sys
@@ -387,6 +388,7 @@ axis = click.version_option(__version__, prog_name="axis")(axis)
 def main() -> None:
     """Run one command; exit 0 yes, 1 no, 2 usage, 3 cannot tell now, 70 our bug."""
     gc.set_threshold(50_000)  # the default would search all that a command imports, many times
+    atexit.register(gc.freeze)  # and so would the interpreter when it ends
     for stream in (sys.stdout, sys.stderr):
         # Windows gives files and pipes a code page without Vietnamese letters.
         if isinstance(stream, io.TextIOWrapper) and stream.encoding.lower() != "utf-8":
