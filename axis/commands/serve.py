@@ -5,6 +5,7 @@ from __future__ import annotations
 import signal
 import threading
 from contextlib import ExitStack, suppress
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import click
@@ -38,6 +39,7 @@ def serve(session: Session, private_broker: bool) -> None:
     import multiprocessing
 
     from axis.broker.errors import BusUnavailableError
+    from axis.services.opening import open_database
     from axis.settings import RUNNING
     from axis.workers.process import keep_files_private
     from axis.workers.serve.begin import await_database, begin, check_queues
@@ -68,12 +70,14 @@ def serve(session: Session, private_broker: bool) -> None:
         config = tell_commands(settings) if private_broker else None
         if config is None:
             settings.path(RUNNING).unlink(missing_ok=True)
+        engine = open_database(settings.database_url)
+        stack.callback(engine.dispose)
         listening = multiprocessing.get_context("spawn").Event()
         supervisor = Supervisor(
             settings,
             processes_of(settings, listening=listening),
             before=begin,
-            on_demand=processes_on_demand,
+            on_demand=partial(processes_on_demand, engine=engine),
         )
         supervisor.start()
         stack.callback(supervisor.stop)

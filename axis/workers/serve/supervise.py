@@ -19,10 +19,14 @@ from functools import partial
 from importlib import import_module
 from multiprocessing.process import BaseProcess
 from multiprocessing.synchronize import Event
+from typing import TYPE_CHECKING
 
 from axis.errors import AxisError
 from axis.settings import Settings
 from axis.workers.serve.begin import say_refusal
+
+if TYPE_CHECKING:
+    from sqlalchemy import Engine
 
 log = logging.getLogger(__name__)
 
@@ -256,19 +260,22 @@ def processes_of(
     return targets
 
 
-def processes_on_demand(settings: Settings) -> dict[str, Callable[[Settings], None]]:
+def processes_on_demand(
+    settings: Settings, engine: Engine | None = None
+) -> dict[str, Callable[[Settings], None]]:
     """Return the optional processes for which the database has work now, by name.
 
-    Returns none if the database cannot be reached.
+    Returns none if the database cannot be reached. Whoever asks often gives an ``engine``, which
+    keeps its connection.
     """
     from axis.store.engine import open_engine, transaction
     from axis.store.peers import peers
     from axis.store.webhooks import list_webhooks
 
-    engine = open_engine(settings.database_url)
+    database = engine or open_engine(settings.database_url)
     targets: dict[str, Callable[[Settings], None]] = {}
     try:
-        with transaction(engine) as connection:
+        with transaction(database) as connection:
             if peers(connection):
                 targets["peers"] = serve_peers
             if list_webhooks(connection):
@@ -276,5 +283,6 @@ def processes_on_demand(settings: Settings) -> dict[str, Callable[[Settings], No
     except AxisError:
         return {}  # tried again at the next call
     finally:
-        engine.dispose()
+        if engine is None:
+            database.dispose()
     return targets
