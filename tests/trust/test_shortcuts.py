@@ -38,7 +38,8 @@ def bodies(office: Office, shape: Shape) -> list[bytes]:
         sign(package({"a": LARGE, "b": b"small", "c": LARGE[::-1]}), office.signer, shape),
         sign(package({"a": b"x"}), office.signer, shape),
     ]
-    bodies = list(samples)
+    # Changed bytes with the same canonical form: whether a mutant is such depends on the new key.
+    bodies = [*samples, *(b" >".join(sample.rsplit(b">", 1)) + b"\n" for sample in samples)]
     for _ in range(MUTANTS):
         whole = chance.choice(samples)
         texts = [
