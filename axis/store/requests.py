@@ -479,3 +479,15 @@ def addressed_as_members(
                 if group in groups:
                     found.setdefault(group, set()).add(row.delivery_id)
     return found
+
+
+def served_by_successors(connection: sa.Connection, package_id: UUID) -> set[UUID]:
+    """Return the deliveries of a package that went to another office than the addressed one."""
+    return {
+        row.delivery_id
+        for table in (LEDGER_INBOX, LEDGER_ENTRY)
+        for row in connection.execute(
+            sa.select(table.c.delivery_id, table.c.opening).where(table.c.package_id == package_id)
+        )
+        if "served" in _OPENING.decode(row.opening)
+    }

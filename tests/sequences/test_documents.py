@@ -212,6 +212,15 @@ def test_a_recall_that_was_judged_before_its_document_stops_it(world: World) -> 
     assert world.outcomes(recall) == ["stopped"]
 
 
+def test_early_recall_from_a_merged_office_leaves_the_copy_of_its_successor(world: World) -> None:
+    world.reorganise("merge", OTHER, PROVINCE)
+    paper = document(to=(PROVINCE, OTHER))
+    world.now += timedelta(seconds=20)
+    world.send(change_of(paper, RECALL, to=[OTHER]))
+    world.now -= timedelta(seconds=10)
+    assert world.states(world.send(paper)) == {PROVINCE: "routed", OTHER: "recalled"}
+
+
 @pytest.mark.parametrize(("kind", "lane"), [(BusinessType.NEW, "express"), (RECALL, "normal")])
 def test_an_urgent_recall_does_not_overtake_its_document(kind: BusinessType, lane: str) -> None:
     urgent = structs.replace(document(business=kind), other_info=OtherInfo(priority=2))

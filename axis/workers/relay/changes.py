@@ -30,6 +30,7 @@ from axis.store.requests import (
     early_recalls,
     end_requests,
     requests_to,
+    served_by_successors,
     with_updates,
 )
 from axis.store.retention import packages_purged
@@ -273,7 +274,9 @@ def stop_recalled_before(
     for recall in early_recalls(connection, names) if names else ():
         receivers = deliveries_of(connection, [recall.package_id])
         addresses = {delivery.address for delivery in receivers}
-        offices = {delivery.office_id for delivery in receivers}
+        # The code of a closed office stands for that office, not for its successor's own copy.
+        inherited = served_by_successors(connection, recall.package_id)
+        offices = {delivery.office_id for delivery in receivers if delivery.id not in inherited}
         asked += [
             request_change(
                 delivery, kind=Kind.RECALL, by_package=recall.package_id, sealer=sealer, now=now
