@@ -11,6 +11,7 @@ from axis.delivery.values import Delivery, Package
 from axis.envelope.values import BusinessType, StatusEnvelope
 from axis.testing.chaos.model.country import NATION
 from axis.testing.chaos.model.moment import WAITS, Moment
+from axis.testing.chaos.model.offices import office_for
 from axis.testing.chaos.model.packages import GROUP
 from axis.testing.chaos.model.records import Records
 
@@ -189,7 +190,7 @@ def a_request_reaches_who_is_asked(moment: Moment) -> Iterator[str]:
 
 
 def an_update_reaches_whom_it_adds(moment: Moment) -> Iterator[str]:
-    """A receiver that an accepted update adds has the document, or a delivery waits for it."""
+    """A receiver that an accepted update adds, or its successor, has the document or will."""
     records = moment.after[NATION]
     for package in moment.newly_judged() if moment.is_clock_right else ():
         envelope = moment.envelope(package)
@@ -214,8 +215,9 @@ def an_update_reaches_whom_it_adds(moment: Moment) -> Iterator[str]:
             if records.packages[request.package_id].received_at > package.received_at
         }
         for address in envelope.added if documents else ():
+            office_id = office_for(moment.directory, address, envelope, now=moment.now)
             has_some = any(
-                delivery.address == address
+                (delivery.address == address or delivery.office_id == office_id)
                 and delivery.package_id in versions | {package.id}
                 and (
                     delivery.state in WAITS

@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID
 
+from axis.delivery.course import REFUSED, STOPS, Outcome
 from axis.delivery.states import State
 from axis.delivery.values import Delivery, Package
 from axis.directory.snapshot import Directory
@@ -70,3 +71,30 @@ class Moment:
             for key, delivery in after.deliveries.items():
                 if key in before and before[key].state is not delivery.state:
                     yield axis, before[key], delivery
+
+    def due_again(self) -> set[tuple[str, UUID]]:
+        """Return axis and id of the reopened deliveries that an office has to fetch once more.
+
+        These are documents that it had given back, and recalls that ask for them a second time.
+        """
+        return {
+            (axis, before.id)
+            for axis, before, after in self.moved()
+            if after.routed_at != before.routed_at
+            and (self._is_returned(axis, before) or self._asks_again(axis, before))
+        }
+
+    def _is_returned(self, axis: str, delivery: Delivery) -> bool:
+        agreed = any(
+            request.kind in STOPS and request.outcome is Outcome.AGREED
+            for request in self.after[axis].requests
+            if request.delivery_id == delivery.id
+        )
+        return agreed or delivery.state is State.REFUSED or delivery.status_code == REFUSED
+
+    def _asks_again(self, axis: str, recall: Delivery) -> bool:
+        return any(
+            request.kind in STOPS and request.outcome is Outcome.PENDING
+            for request in set(self.after[axis].requests) - set(self.before[axis].requests)
+            if (request.package_id, request.office_id) == (recall.package_id, recall.office_id)
+        )

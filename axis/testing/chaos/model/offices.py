@@ -84,15 +84,21 @@ def set_members(axis: Axis, group: str, members: Sequence[str], *, now: datetime
     )
 
 
+def office_for(
+    directory: Directory, address: str, envelope: Envelope, *, now: datetime
+) -> str | None:
+    """Return the id of the office that receives such a package for an address now, or None."""
+    document_type = getattr(getattr(envelope, "document_type", None), "type_name", None)
+    receiver = directory.resolve(address, now, document_type=document_type)
+    return None if isinstance(receiver, Held) else receiver.office_id
+
+
 def system_for(
     directory: Directory, address: str, envelope: Envelope, *, now: datetime
 ) -> str | None:
     """Return the system that receives such a package for an address now, or None."""
-    document_type = getattr(getattr(envelope, "document_type", None), "type_name", None)
-    receiver = directory.resolve(address, now, document_type=document_type)
-    if isinstance(receiver, Held):
-        return None
-    system = directory.system_of(receiver.office_id, now)
+    office_id = office_for(directory, address, envelope, now=now)
+    system = directory.system_of(office_id, now) if office_id is not None else None
     return system.system_id if system is not None and system.connected else None
 
 

@@ -61,9 +61,10 @@ def everyone_is_accounted_for(moment: Moment) -> Iterator[str]:
 
 
 def nobody_gets_it_twice(moment: Moment) -> Iterator[str]:
-    """Confirmed deliveries stay confirmed, and a package has one delivery for each address."""
-    for _, before, after in moment.moved():
-        if before.state is State.CONFIRMED:
+    """What an office confirmed and kept stays confirmed; each address has one delivery."""
+    due_again = moment.due_again()
+    for axis, before, after in moment.moved():
+        if before.state is State.CONFIRMED and (axis, before.id) not in due_again:
             yield f"{after.address} had confirmed, and is {after.state.value}"
     for records in moment.after.values():
         seen: set[tuple[UUID, str]] = set()

@@ -44,6 +44,17 @@ SCENES: Final = {
             ),
         ),
         Scene(
+            name="given back",
+            start=("send the circular", "the town's system fetches"),
+            events=(
+                "the town's system confirms",
+                "send status 02 of the town",
+                "send the recall",
+                "send status 15 of the town",
+                "send the circular again",
+            ),
+        ),
+        Scene(
             name="one DocumentId",
             events=(
                 "send the circular",

@@ -64,7 +64,9 @@ def happen(world: World, event: Event, injected: InjectedFault | None = None) ->
     if world.injector.fault_count > fault_count or world.skew:  # its work may be incomplete
         effects = replace(effects, clock_worked=False, pushed=False, link_worked=False)
     moment = _moment(world, before, effects)
-    world.change(available=moment.available)
+    due_again = moment.due_again()
+    kept = frozenset(given for given in world.situation.given if given[:2] not in due_again)
+    world.change(available=moment.available, given=kept)
     return [
         Broken(promise=name, what=what)
         for name, promise in PROMISES.items()
