@@ -44,6 +44,8 @@ class Plan:
     back: tuple[str, ...] = ()  #: addresses that get this package instead of the original
     #: of a recall: the DocumentId of a document that has not arrived yet
     waits_for: str | None = None
+    #: of an update with a DocumentId of its own: that of its document, if the axis never had it
+    missing_original: str | None = None
 
 
 NOTHING = Plan()
@@ -127,8 +129,11 @@ def plan_change(
     if target is None:
         if is_recall:
             return Plan(waits_for=_first_name(envelope))
-        added = _added(envelope, reachable)
-        return Plan(back=tuple(code for code in added if code not in envelope.addresses))
+        added, original = _added(envelope, reachable), _first_name(envelope)
+        return Plan(
+            back=tuple(code for code in added if code not in envelope.addresses),
+            missing_original=original if original != envelope.document_id else None,
+        )
     sent = _without_recalls(from_sender[target])
     if is_recall:
         concerned = _deliveries_to(sent, envelope.addresses, known)

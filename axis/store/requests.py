@@ -21,7 +21,7 @@ from axis.ledger.entry import parse_leaf
 from axis.store.bulk import is_postgresql
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_INBOX
-from axis.store.tables.life import CHANGE_REQUEST, EARLY_RECALL
+from axis.store.tables.life import CHANGE_REQUEST, EARLY_RECALL, UPDATE_WITHOUT_ORIGINAL
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -298,16 +298,21 @@ def addressed_under(
 
 
 def with_updates(
-    connection: sa.Connection, found: Mapping[str, list[Addressed]], names: Collection[str]
+    connection: sa.Connection,
+    found: Mapping[str, list[Addressed]],
+    wanted: Mapping[str, Collection[str]],
 ) -> dict[str, list[Addressed]]:
     """Add the updates of documents that have a DocumentId of their own.
 
-    Whoever recalls or changes a document means its newest version, too.
+    Whoever recalls or changes a document means its newest version, too. ``found`` is a result of
+    :func:`addressed_under`, and ``wanted`` those of its names and senders that need the updates.
     """
     c = CHANGE_REQUEST.c
     every = dict(found)
-    for name in names & found.keys():
-        known = {delivery.package_id for delivery in found[name]}
+    for name, senders in wanted.items():
+        if instead := _updates_without_original(connection, name, senders):
+            every[name] = [*instead, *every.get(name, ())]
+        known = {delivery.package_id for delivery in every.get(name, ())}
         fresh = known
         while fresh:
             query = sa.select(c.package_id, c.target_package_id).distinct()
@@ -327,6 +332,30 @@ def with_updates(
                     ),
                 ]
     return every
+
+
+def add_update_without_original(
+    connection: sa.Connection, package_id: UUID, document_id: str
+) -> None:
+    """Record that an update takes the place of a document that this axis never had."""
+    values = {"package_id": package_id, "document_id": document_id[:255]}
+    connection.execute(sa.insert(UPDATE_WITHOUT_ORIGINAL).values(values))
+
+
+def _updates_without_original(
+    connection: sa.Connection, document_id: str, senders: Collection[str]
+) -> list[Addressed]:
+    c = UPDATE_WITHOUT_ORIGINAL.c
+    newest = (
+        sa.select(c.package_id)
+        .join(PACKAGE, PACKAGE.c.id == c.package_id)
+        .where(c.document_id == document_id, PACKAGE.c.sender_office.in_(list(senders)))
+        .order_by(PACKAGE.c.decided_at.desc())
+        .limit(MOST_PACKAGES)
+    )
+    ids = list(connection.scalars(newest))
+    rows = connection.execute(_rows().where(PACKAGE.c.id.in_(ids))) if ids else ()
+    return [_addressed(row) for row in rows]
 
 
 def _by_sender(

@@ -7,11 +7,18 @@ import pytest
 from msgspec import structs
 
 from axis.delivery.states import State
-from axis.envelope.values import Business, BusinessType, Receiver, ReceiverType
+from axis.envelope.values import (
+    Business,
+    BusinessType,
+    Receiver,
+    ReceiverType,
+    Replacement,
+    StatusCode,
+)
 from axis.services.dispatch.acts import Act, Order, perform
 from tests.peer.axes import PROVINCE, ask_now, delivery, letter, send
-from tests.peer.test_refusals import assign, outcomes, refusals, take
-from tests.relay.papers import G22, H14, H41, document, package
+from tests.peer.test_refusals import assign, outcomes, recall, refusals, take
+from tests.relay.papers import G22, H14, H41, document, package, status
 
 G17 = "000.00.00.G17"
 
@@ -76,6 +83,56 @@ def test_removed_office_at_another_axis_is_asked_or_gets_nothing(pair, has_it):
     assert open_at_province(nation) == 0
     assert delivery(nation, first).state is (State.CONFIRMED if has_it else State.RECALLED)
     assert sorted(outcomes(nation, second)) == ["pending", "pending" if has_it else "stopped"]
+
+
+def add_office_at_province(nation):
+    send(nation, letter(nation, to=(H14,)))
+    sent = send(nation, update(nation, H41, ReceiverType.ADDED, to=(H14,)))
+    nation.link()
+    return sent
+
+
+def take_back(nation, about):
+    request = status(StatusCode.RECALL_REQUESTED, about, reporter=G22, target=H41)
+    return send(nation, nation.installation.sign(G22, request))
+
+
+@pytest.mark.parametrize("ask", [recall, take_back])
+def test_recall_of_the_original_stops_the_update_at_an_axis_that_has_only_that(pair, ask):
+    nation, province = pair
+    added = add_office_at_province(nation)
+    asked = ask(nation, document(1))
+    nation.link()
+    take(province)
+    assert open_at_province(nation) == 0
+    assert delivery(nation, added).state is State.RECALLED
+    assert outcomes(nation, asked) == ["stopped"]
+
+
+@pytest.mark.parametrize("ask", [recall, take_back])
+def test_office_that_got_only_the_update_answers_a_recall_of_the_original(pair, ask):
+    nation, province = pair
+    add_office_at_province(nation)
+    take(province)
+    asked = ask(nation, document(1))
+    nation.link()
+    agrees = status(StatusCode.CHANGE_AGREED, document(1), reporter=H41, target=G22)
+    send(province, province.installation.sign(H41, agrees), system="nghean")
+    province.link()
+    assert outcomes(nation, asked) == ["agreed"]
+
+
+def test_replacement_follows_the_update_to_an_axis_that_has_only_that(pair):
+    nation, province = pair
+    add_office_at_province(nation)
+    take(province)
+    replaced = Replacement(document_id=document(1).document_id)
+    business = Business(doc_type=BusinessType.REPLACE, replacements=(replaced,))
+    envelope = structs.replace(document(3, to=(H14,)), business=business)
+    replacement = nation.installation.sign(G22, package(envelope))
+    send(nation, replacement)
+    nation.link()
+    assert take(province) == [replacement]
 
 
 def test_redirection_to_an_office_at_another_axis_is_refused(pair):

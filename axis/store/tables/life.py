@@ -17,6 +17,16 @@ EARLY_RECALL = sa.Table(
     sa.Index("ix_early_recall_document_id", "document_id"),
 )
 
+#: One row for each update from another axis whose document this axis never had. Later changes
+#: of that document apply to the update.
+UPDATE_WITHOUT_ORIGINAL = sa.Table(
+    "update_without_original",
+    METADATA,
+    sa.Column("package_id", sa.Uuid, sa.ForeignKey("package.id"), primary_key=True),
+    sa.Column("document_id", sa.String(255), nullable=False),  # of the original
+    sa.Index("ix_update_without_original_document_id", "document_id"),
+)
+
 #: One row for each delivery affected by a recall, an update, a replacement or a status 13.
 CHANGE_REQUEST = sa.Table(
     "change_request",

@@ -25,6 +25,7 @@ from axis.store.recording import Records
 from axis.store.requests import (
     add_early_recall,
     add_requests,
+    add_update_without_original,
     addressed_as_members,
     addressed_under,
     early_recalls,
@@ -53,6 +54,7 @@ class Change:
     added: tuple[Delivery, ...] = ()  #: of the original, to receivers that an update adds
     entries: tuple[SealedEntry, ...] = ()
     waits_for: str | None = None  #: of a recall: DocumentId of a document still to arrive
+    missing_original: str | None = None  #: of an update: DocumentId of a document that never will
 
     @property
     def stopped(self) -> set[UUID]:
@@ -71,6 +73,8 @@ class Change:
         append(connection, [*(asking.entry for asking in self.asked), *self.entries])
         if self.waits_for is not None:
             add_early_recall(connection, self.records.package, self.waits_for)
+        if self.missing_original is not None:
+            add_update_without_original(connection, self.records.package.id, self.missing_original)
 
 
 def write_change(
@@ -138,6 +142,8 @@ def write_change(
         asked=asked,
         added=(*added, *(delivery for delivery, _ in back)),
         entries=(*entries, *(entry for _, entry in back)),
+        # Only a link keeps the order: any other update may just have overtaken its document.
+        missing_original=plan.missing_original if admission.from_peer else None,
     )
 
 
@@ -151,9 +157,7 @@ def _known(
 ) -> Known:
     """Look up the documents that a change may refer to, with their deliveries and requests."""
     names = dict.fromkeys(named_in(envelope), senders)
-    deliveries = with_updates(
-        connection, addressed_under(connection, names, papers=papers), names.keys()
-    )
+    deliveries = with_updates(connection, addressed_under(connection, names, papers=papers), names)
     every = [delivery for group in deliveries.values() for delivery in group]
     packages = {delivery.package_id for delivery in every}
     requests = requests_to(connection, packages)

@@ -265,13 +265,13 @@ def write_statuses(
             name = _status_of(package).response_for.name
             wanted.setdefault(name, set()).update(_senders(package))
         papers = (types or EDXML_TYPES).roles.papers
-        asks = {
+        with_requests = {
             _status_of(package).response_for.name
             for package in judged
-            if _status_of(package).status_code.value in FROM_SENDER
+            if _status_of(package).status_code.value in {*FROM_SENDER, *ANSWERS}
         }
         found = addressed_under(connection, wanted, papers=papers)
-        addressed = with_updates(connection, found, asks)
+        addressed = with_updates(connection, found, {name: wanted[name] for name in with_requests})
         if any(_status_of(package).status_code.value in ANSWERS for package in judged):
             packages = {
                 delivery.package_id for deliveries in addressed.values() for delivery in deliveries
