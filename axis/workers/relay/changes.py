@@ -19,20 +19,22 @@ from axis.errors import AxisError
 from axis.ledger.entry import Entry, SealedEntry, Sealer
 from axis.ledger.events import ADDED, RECEIVER, Event
 from axis.services.intake.identity import delivery_id_of
+from axis.store.addressed import (
+    add_update_without_original,
+    addressed_as_members,
+    addressed_under,
+    served_by_successors,
+    with_updates,
+)
 from axis.store.deliveries import add_deliveries, deliveries_of, lock_deliveries, save_deliveries
 from axis.store.ledger import append
 from axis.store.recording import Records
 from axis.store.requests import (
     add_early_recall,
     add_requests,
-    add_update_without_original,
-    addressed_as_members,
-    addressed_under,
     early_recalls,
     end_requests,
     requests_to,
-    served_by_successors,
-    with_updates,
 )
 from axis.store.retention import packages_purged
 from axis.workers.relay.change_requests import (

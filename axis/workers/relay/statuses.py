@@ -20,16 +20,15 @@ from axis.envelope.values import DocumentId, StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.entry import Sealer
 from axis.services.dispatch.steps import INSTANT
+from axis.store.addressed import addressed_under, with_updates
 from axis.store.deliveries import lock_deliveries, save_deliveries
 from axis.store.recording import Records
 from axis.store.requests import (
     RequestRecord,
     add_requests,
-    addressed_under,
     answer_requests,
     end_requests,
     requests_among,
-    with_updates,
 )
 from axis.workers.relay.change_requests import request_change, with_holders
 from axis.workers.relay.judge import ValidatedPackage
