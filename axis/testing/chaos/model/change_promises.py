@@ -78,7 +78,8 @@ def who_has_it_can_be_asked_for_it(moment: Moment) -> Iterator[str]:
             continue  # nothing is left to recall, or it is ambiguous which document is meant
         if not asks.accepted:
             code = asks.refusal.code if asks.refusal else "–"
-            yield f"{moment.name(asks)} is refused: {code}"
+            if not code.endswith(".ambiguous") or _updated(records, meant) <= due.keys():
+                yield f"{moment.name(asks)} is refused: {code}"
             continue
         outcomes = {
             request.delivery_id: request.outcome
@@ -89,12 +90,29 @@ def who_has_it_can_be_asked_for_it(moment: Moment) -> Iterator[str]:
             outcome, after = outcomes.get(delivery.id), records.deliveries[delivery.id]
             if after.state is State.RECALLED or delivery.package_id in again:
                 continue  # another recall of the batch stopped it, or its sender sent it again
+            if outcome is None and outcomes and len(meant) > 1 and _is_asked(records, delivery):
+                continue  # it was recalled before, so this recall means the other document
             if outcome is None:
                 yield f"{moment.name(asks)} is accepted; {delivery.address} is not asked"
             elif delivery.fetched_at is not None and outcome in {Outcome.STOPPED, Outcome.MOOT}:
                 yield f"{delivery.address} has it, and the sender reads: {outcome.value}"
             elif not _is_had(delivery) and after.state in WAITS:
                 yield f"{moment.name(asks)} is accepted; {delivery.address} can still take it"
+
+
+def _updated(records: Records, documents: Iterable[Package]) -> set[UUID]:
+    """Return the ids of the documents with an update, which a recall may mean too."""
+    targets = {r.target_package_id for r in records.requests if r.kind is Kind.UPDATE}
+    return targets & {document.id for document in documents}
+
+
+def _is_asked(records: Records, delivery: Delivery) -> bool:
+    """Return whether an office was asked to give a document back, and has not refused."""
+    return any(
+        request.kind in STOPS and request.outcome in {Outcome.PENDING, Outcome.AGREED}
+        for request in records.requests
+        if request.delivery_id == delivery.id
+    )
 
 
 def _to_be_asked(moment: Moment, document: Package, receivers: Iterable[str]) -> Iterator[Delivery]:
@@ -143,10 +161,12 @@ def who_has_it_is_heard(moment: Moment) -> Iterator[str]:
         if refusal.startswith("sender."):
             continue  # the office is closed, or another system acts for it
         if code in {"15", "16"}:
+            redirected = {d.package_id for d in mine.values() if d.state is State.REDIRECTED}
             waits = {
                 (request.package_id, request.delivery_id)
                 for request in before.requests
                 if request.delivery_id in mine
+                and request.package_id not in redirected  # then the other office answers
                 and request.outcome is Outcome.PENDING
                 and about
                 in {_named(before, request.package_id), _named(before, request.target_package_id)}

@@ -250,6 +250,11 @@ SCENES: Final = {
             events=("send the update that adds the far office", "the link works", *_FAR_TAKES),
         ),
         Scene(
+            name="replacement over the link",
+            start=("send the circular", "send the update that adds the far office"),
+            events=("send the replacement", "the link works"),
+        ),
+        Scene(
             name="office removed over the link",
             start=("send the letter", "the link works"),
             events=(
