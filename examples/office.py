@@ -29,7 +29,7 @@ class Office:
     folder: Path
 
     def send(self, payload: str, type_id: str, files: Sequence[File] = ()) -> str:
-        """Send a payload; return ``accepted``, or the code of the refusal.
+        """Send a payload; return ``accepted``, ``waiting``, or the code of the refusal.
 
         Sending the same content again is safe: the axis answers that it has it.
         """
@@ -38,15 +38,14 @@ class Office:
         return self.send_package(sign(package, self.signer))
 
     def send_package(self, package: bytes) -> str:
-        """Send a signed package; return ``accepted``, or the code of the refusal."""
+        """Send a signed package; return ``accepted``, ``waiting``, or the code of the refusal."""
         try:
-            self.client.submit(package)
+            return self.client.submit(package).state
         except ProblemError as refusal:
             if refusal.code == "order.revision-known":
                 return "accepted"
             print(f"  {refusal.code}: {refusal.problem.title}", file=sys.stderr)
             return refusal.code
-        return "accepted"
 
     def take(self) -> Iterator[tuple[Delivery, Received]]:
         """Yield all waiting deliveries with their verified packages.

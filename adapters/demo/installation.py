@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import threading
 from collections.abc import Sequence
+from contextlib import ExitStack
 from datetime import UTC, datetime
 from typing import Final
 
@@ -56,7 +58,7 @@ class DemoAxis:
         )
         self.signers = {code: read_signer(*files) for code, files in self.files.items()}
         self.tokens = issue_tokens(self.engine, settings, [system.system_id for system in systems])
-        self._supervisor: Supervisor | None = None
+        self._running = ExitStack()
 
     def start(self, *names: str) -> None:
         """Start all processes; with ``names``, only these and the relay, without their logs."""
@@ -67,8 +69,15 @@ class DemoAxis:
                 for name, target in targets.items()
                 if name in names or name.startswith("relay-")
             }
-        self._supervisor = Supervisor(self.settings, targets, before=be_quiet if names else None)
-        self._supervisor.start()
+        supervisor = Supervisor(self.settings, targets, before=be_quiet if names else None)
+        self._running.callback(supervisor.stop)
+        supervisor.start()
+        # As in `axis serve`, a process that ends is named and started again.
+        stop = threading.Event()
+        watching = threading.Thread(target=supervisor.watch, args=(stop,), daemon=True)
+        watching.start()
+        self._running.callback(watching.join)
+        self._running.callback(stop.set)
 
     async def ready(self) -> None:
         """Wait until the HTTP API answers.
@@ -90,8 +99,7 @@ class DemoAxis:
 
     def stop(self) -> None:
         """Stop the processes and close the database."""
-        if self._supervisor is not None:
-            self._supervisor.stop()
+        self._running.close()
         self.engine.dispose()
 
 

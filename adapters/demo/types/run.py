@@ -5,9 +5,10 @@ from __future__ import annotations
 import asyncio
 import json
 import shutil
+import time
 from collections.abc import Callable, Mapping
-from contextlib import ExitStack
-from datetime import date, timedelta
+from contextlib import ExitStack, suppress
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any, Final
 
@@ -22,7 +23,7 @@ from axis.services.reports.daily import UNANSWERED, Day
 from axis.services.reports.days import close_day
 from axis.services.reports.forms import Form, write
 from axis.services.reports.messages import row_of_open
-from axis.services.reports.periods import Kind, period_of
+from axis.services.reports.periods import Kind, Period, period_of
 from axis.services.reports.scope import By, Scope
 from axis.services.reports.sheets import day_sheet_of
 from axis.testing.sandbox.rabbitmq import PrivateRabbitMQ
@@ -42,6 +43,12 @@ EXPECTED: Final = {
     "report": (3, 3, 3, 0, 2, 1, 1),
     "task": (2, 2, 2, 0, 1, 1, 0),
 }
+#: The demo's steps must fall into one daily report; they begin at least so long before its end.
+_NEEDED: Final = timedelta(minutes=3)
+
+
+class _ProgramFailedError(Exception):
+    """An example system did not end as it should; the later steps depend on its work."""
 
 
 def run_types(
@@ -64,20 +71,28 @@ def run_types(
         stack.callback(place.stop)
         place.start("notary", "gateway")
         asyncio.run(place.ready())
-        _Day(place, teller).tell()
+        day = reporting_day(today())
+        if (wait_s := (day.begin - today()).total_seconds()) > 0:
+            teller.head("Waiting until 17:00 has passed", "Chờ qua 17:00")
+            time.sleep(wait_s)
+        with suppress(_ProgramFailedError):
+            _Day(place, teller, day).tell()
     return teller.wrong
+
+
+def reporting_day(now: datetime) -> Period:
+    """Return the first daily period that has enough time left for the demo."""
+    day = period_of(Kind.DAILY, now.astimezone(VIETNAM).date())
+    return day if now + _NEEDED <= day.end else day.next()
 
 
 class _Day:
     """The demo's steps."""
 
-    def __init__(self, place: Place, teller: Teller) -> None:
+    def __init__(self, place: Place, teller: Teller, day: Period) -> None:
         self._place = place
         self._teller = teller
-        # After 17:00 the next day begins; deadlines are at least an hour ahead.
-        begun = today().astimezone(VIETNAM)
-        self._begun: date = (begun + timedelta(hours=7)).date()
-        self._closing: date = (begun + timedelta(hours=8)).date()
+        self._day = day
 
     def tell(self) -> None:
         """Run all steps."""
@@ -130,7 +145,7 @@ class _Day:
             "3. The Government Office asks for a report and assigns a task; a province answers",
             "3. Văn phòng Chính phủ yêu cầu báo cáo và giao nhiệm vụ; tỉnh trả lời",
         )
-        due = f"{self._closing}"
+        due = self._day.key
         to = ("--to", PROVINCE, "--to", PORTAL)
         self._run("report_collector", "ask", *to, "--period", PERIOD, "--due", due)
         self._run("report_collector", "assign", "--to", PROVINCE, "--code", TASK_CODE, "--due", due)
@@ -151,19 +166,15 @@ class _Day:
             "4. Trong ngày theo loại, và còn tồn lúc 17:00",
         )
         self._run("portal")
+        report = close_day(self._place.engine, self._day, now=max(today(), self._day.end))
+        sheet = day_sheet_of(report, self._day, scope=Scope(), by=By.OFFICE, lang=self._teller.lang)
+        for row in (sheet.title, *sheet.under):
+            self._teller.note(row)
+        for form in Form:
+            (self._place.home / f"{self._day.key}.{form.value}").write_bytes(write(sheet, form))
         found: dict[str, Day] = {}
-        for day in sorted({self._begun, self._closing}):
-            period = period_of(Kind.DAILY, day)
-            report = close_day(self._place.engine, period, now=max(today(), period.end))
-            lang = self._teller.lang
-            sheet = day_sheet_of(report, period, scope=Scope(), by=By.OFFICE, lang=lang)
-            for row in (sheet.title, *sheet.under):
-                self._teller.note(row)
-            for line in report.lines:
-                found.setdefault(line.type, Day()).add(line.tally)
-            for form in Form:
-                path = self._place.home / f"{day}.{form.value}"
-                path.write_bytes(write(sheet, form))
+        for line in report.lines:
+            found.setdefault(line.type, Day()).add(line.tally)
         figures = {
             kind: (day.sent, day.arose, day.delivered, day.left, day.due, day.in_time, day.late)
             for kind, day in found.items()
@@ -174,7 +185,7 @@ class _Day:
             "báo cáo 17:00 đúng với cả bốn loại: tất cả đã đến nơi",
         )
         self._teller.check(
-            found["report"].why == {UNANSWERED: 1},
+            found.get("report", Day()).why == {UNANSWERED: 1},
             "one report is late, and it says why: it was asked for, and not answered",
             "một báo cáo quá hạn, nêu rõ lý do: đã yêu cầu, chưa trả lời",
         )
@@ -242,4 +253,6 @@ class _Day:
             f"{program} {' '.join(words[:1])} ended as it should",
             f"{program} {' '.join(words[:1])} kết thúc đúng",
         )
+        if done.returncode != code:
+            raise _ProgramFailedError
         return done.stdout
