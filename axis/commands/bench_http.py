@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     show_default=True,
     help="Numbers of connections, with commas between.",
 )
+@click.option("--examiners", default=1, show_default=True, help="Processes of each that read.")
 @click.option(
     "--receipts", is_flag=True, help="Want signed receipts in the answers, and fetch them again."
 )
@@ -51,6 +52,7 @@ def http(
     docs: int,
     size: int,
     connections: str,
+    examiners: int,
     receipts: bool,
     beside: str | None,
     requests: Path | None,
@@ -77,6 +79,7 @@ def http(
         docs=docs,
         size_bytes=size,
         connections=numbers_of(connections),
+        examiners=examiners,
         receipts=receipts,
         beside=_target(beside, pid) if beside is not None else None,
         requests=requests,

@@ -57,7 +57,7 @@ class Serving:
 
 @contextmanager
 def serving(
-    where: Servers, home: Path, country: Country, *, scheduler: bool = False
+    where: Servers, home: Path, country: Country, *, examiners: int = 0, scheduler: bool = False
 ) -> Iterator[Serving]:
     """Run an axis whose offices poll over HTTP; it may not answer yet when the block begins.
 
@@ -65,13 +65,14 @@ def serving(
         where: the servers to use.
         home: folder of the installation.
         country: the offices and their systems.
+        examiners: validation processes of the relay; 0: it validates itself.
         scheduler: run the scheduler too, as a long run needs and a short one would notice.
 
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
             measurement.
     """
-    relay = RelaySettings(workers=1, examiners=0)
+    relay = RelaySettings(workers=1, examiners=examiners)
     with installation(
         where, home, relay=relay, second_opinion=True, systems=country.systems
     ) as given:

@@ -56,6 +56,7 @@ class SubmissionsBench:
     docs: int  #: packages for each number of connections
     size_bytes: int  #: size of the attachment after Base64 encoding
     connections: Sequence[int]
+    examiners: int = 1  #: validation processes of the relay; 0: it validates itself
     receipts: bool = False  #: answers bring signed receipts, which are fetched again afterwards
     beside: Target | None = None
     requests: Path | None = None  #: for the other server; see :func:`read_requests`
@@ -99,7 +100,7 @@ def run(
     if bench.beside is not None and bench.requests is not None:
         others = iter(read_requests(bench.requests, bench.beside.path, total))
     with (
-        serving(where, home, country_of(OFFICES, SYSTEMS)) as axis,
+        serving(where, home, country_of(OFFICES, SYSTEMS), examiners=bench.examiners) as axis,
         asyncio.Runner(loop_factory=loop_factory()) as runner,
     ):
         runner.run(axis.until_ready())
@@ -239,6 +240,7 @@ def _figures(
     counted = replace(counted, refused=counted.refused - 1, notices=counted.deliveries)
     figures = {
         "docs": bench.docs,
+        "examiners": bench.examiners,
         "submissions": rows,
         **losses(counted, packages=total, deliveries=total),
     }
