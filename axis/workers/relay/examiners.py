@@ -15,7 +15,7 @@ from typing import Self, TypeVar
 from axis.envelope.limits import Limits
 from axis.envelope.package import EDXML_ONLY, Types
 from axis.errors import AxisError, Refusal
-from axis.trust.examine.inspect import Inspection, inspect
+from axis.trust.examine.inspect import Inspection, inspect_all
 from axis.workers.relay.isolation import Budget, Pool
 
 log = logging.getLogger(__name__)
@@ -87,7 +87,7 @@ class Examiners:
         """
         if self._pool is not None:
             return self._pool.submit_many(bodies, types, urgent=urgent)
-        return [self._examine_here(body, types) for body in bodies]
+        return self._examine_here(bodies, types)
 
     def warm(self, types: Types) -> None:
         """Start the processes, so that the first packages do not wait for them.
@@ -111,14 +111,15 @@ class Examiners:
         for threads in self._threads.values():
             threads.shutdown()
 
-    def _examine_here(self, body: bytes, types: Types) -> Inspection | Refusal:
+    def _examine_here(self, bodies: Sequence[bytes], types: Types) -> list[Inspection | Refusal]:
         try:
-            return inspect(
-                body, limits=self._limits, second_opinion=self._second_opinion, types=types
+            results = inspect_all(
+                bodies, limits=self._limits, second_opinion=self._second_opinion, types=types
             )
-        except AxisError as error:
-            return error.refusal
         except Exception:
             # A bug that one package triggers must not stop the others.
+            if len(bodies) > 1:
+                return [self._examine_here([body], types)[0] for body in bodies]
             log.exception("a package could not be examined")
-            return AxisError().refusal
+            results = [AxisError()]
+        return [result.refusal if isinstance(result, AxisError) else result for result in results]
