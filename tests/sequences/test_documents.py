@@ -255,6 +255,19 @@ def test_a_recall_of_one_of_two_documents_with_one_id_is_refused_or_exact(world:
     assert (world.states(first), world.states(second)) == ({OTHER: "routed"}, {OTHER: "recalled"})
 
 
+@pytest.mark.parametrize("together", [False, True])
+def test_a_recall_that_overtook_two_documents_with_one_id_never_stops_both(world, together):
+    monday, thursday = (world.sign(letter) for letter in meetings())
+    world.now += timedelta(seconds=10)
+    world.send(change_of(meetings()[0], RECALL, to=[OTHER]))
+    world.now -= timedelta(seconds=10)
+    sent = (
+        world.relay(monday, thursday) if together else world.relay(monday) + world.relay(thursday)
+    )
+    states = [world.states(package_id)[OTHER] for package_id in sent]
+    assert states == ["routed" if together else "recalled", "routed"]
+
+
 # --- fetched and never confirmed ---
 
 
@@ -419,6 +432,23 @@ def test_a_recall_that_is_sent_again_recalls_what_was_sent_again(world: World) -
     world.take(world.deliveries(asked)[PROVINCE])
     world.relay(recall)
     assert (world.states(asked), world.outcomes(asked)) == ({PROVINCE: "routed"}, ["pending"])
+
+
+def test_an_update_that_is_sent_again_reaches_the_removed_office_that_has_the_document(world):
+    paper = document(to=(PROVINCE, OTHER))
+    data = world.sign(paper)
+    update = world.sign(change_of(paper, UPDATE, to=[PROVINCE], removed=[OTHER]))
+    first, asked = world.relay(data, update)
+    assert OTHER not in world.states(asked)
+    world.relay(data)
+    world.take(world.deliveries(first)[OTHER])
+    told = []
+    world.relay(update, told=told)
+    delivery = world.deliveries(asked)[OTHER]
+    assert told == [("khac", delivery.id)]
+    assert world.take(delivery) == update
+    assert world.answer(world.report("15", paper, by=OTHER)) == "accepted"
+    assert "agreed" in world.outcomes(asked)
 
 
 def test_an_office_is_reminded_of_what_was_sent_again(world: World) -> None:

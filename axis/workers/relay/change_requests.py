@@ -16,8 +16,10 @@ from axis.delivery.states import Event, State
 from axis.delivery.values import Delivery
 from axis.envelope.values import OrganId
 from axis.ledger.entry import Entry, SealedEntry, Sealer
+from axis.ledger.events import ADDED, HOLDER, RECEIVER
 from axis.ledger.events import Event as Evidence
 from axis.services.dispatch.steps import move
+from axis.services.intake.identity import delivery_id_of
 from axis.store.requests import RequestRecord
 
 
@@ -105,7 +107,7 @@ def with_holders(
     for kind, delivery in concerned:
         if delivery.office_id in goes_to or _outcome(kind, delivery) is not Outcome.PENDING:
             continue
-        routes[OrganId(delivery.address)] = _route_of(delivery)
+        routes[OrganId(delivery.address)] = route_to_holder(delivery)
         goes_to[delivery.office_id] = delivery.office_id
     return replace(admission, routes=tuple(routes.values())), goes_to
 
@@ -119,7 +121,7 @@ def routes_to_removed(
     """
     routed = {route.address for route in admission.routes}
     return {
-        delivery.address: _route_of(delivery)
+        delivery.address: route_to_holder(delivery)
         for kind, delivery in concerned
         if kind is Kind.REMOVAL
         and delivery.office_id not in reached
@@ -127,7 +129,8 @@ def routes_to_removed(
     }
 
 
-def _route_of(delivery: Delivery) -> Route:
+def route_to_holder(delivery: Delivery) -> Route:
+    """Return the route of a request that follows a delivery to its office."""
     return Route(
         address=OrganId(delivery.address),
         office_id=delivery.office_id,
@@ -136,6 +139,48 @@ def _route_of(delivery: Delivery) -> Route:
         held_reason=None if delivery.system_id else NO_SYSTEM,
         is_holder=True,
     )
+
+
+def further_delivery(
+    sibling: Delivery, route: Route, position: int, sealer: Sealer, *, now: datetime
+) -> tuple[Delivery, SealedEntry]:
+    """Return an additional delivery of a package, copied from ``sibling``, and its ledger entry."""
+    held = route.held_reason is not None
+    delivery_id = delivery_id_of(sibling.package_id, route.address)
+    entry = sealer.seal(
+        Entry(
+            event=Evidence.CONSIGNMENT_HELD if held else Evidence.CONTENT_CONSIGNMENT,
+            at=now,
+            package_id=sibling.package_id,
+            delivery_id=delivery_id,
+            prev=sealer.entry_id(Evidence.SUBMISSION_ACCEPTANCE, sibling.package_id),
+            recipient=route.address,
+            served=route.served,
+            system=route.system_id,
+            reason=route.held_reason,
+            facts={RECEIVER: HOLDER if route.is_holder else ADDED},
+        )
+    )
+    delivery = replace(
+        sibling,
+        id=delivery_id,
+        position=position,
+        address=route.address,
+        office_id=route.office_id,
+        system_id=route.system_id,
+        state=State.HELD if held else State.ROUTED,
+        held_reason=route.held_reason,
+        routed_at=now,
+        last_entry=entry.entry_id,
+        offered_at=None,
+        fetched_at=None,
+        confirmed_at=None,
+        ended_at=None,
+        status_code=None,
+        tries=0,
+        redirect_of=None,
+    )
+    return delivery, entry
 
 
 def _outcome(kind: Kind, delivery: Delivery) -> Outcome:

@@ -16,9 +16,7 @@ from axis.delivery.states import State
 from axis.delivery.values import Delivery
 from axis.envelope.values import DocumentEnvelope
 from axis.errors import AxisError
-from axis.ledger.entry import Entry, SealedEntry, Sealer
-from axis.ledger.events import ADDED, RECEIVER, Event
-from axis.services.intake.identity import delivery_id_of
+from axis.ledger.entry import SealedEntry, Sealer
 from axis.store.addressed import (
     add_update_without_original,
     addressed_as_members,
@@ -28,17 +26,20 @@ from axis.store.addressed import (
 )
 from axis.store.deliveries import add_deliveries, deliveries_of, lock_deliveries, save_deliveries
 from axis.store.ledger import append
+from axis.store.packages import packages_by_id
 from axis.store.recording import Records
 from axis.store.requests import (
     add_early_recall,
     add_requests,
     early_recalls,
     end_requests,
+    requests_among,
     requests_to,
 )
 from axis.store.retention import packages_purged
 from axis.workers.relay.change_requests import (
     ChangeResult,
+    further_delivery,
     request_change,
     routes_to_removed,
     with_holders,
@@ -205,7 +206,7 @@ def _add(
         )
         position = max(sibling.position for sibling in siblings) + 1 + number
         route = routes[address]
-        delivery, entry = _new(siblings[0], route, position, sealer, now=now)
+        delivery, entry = further_delivery(siblings[0], route, position, sealer, now=now)
         added.append(delivery)
         entries.append(entry)
     return tuple(added), tuple(entries)
@@ -223,49 +224,7 @@ def _give_back(
     """Return a delivery of the update itself to a receiver that has no earlier version."""
     (route,) = [route for route in admission.added if route.address == address]
     position = max(sibling.position for sibling in records.deliveries) + 1 + number
-    return _new(records.deliveries[0], route, position, sealer, now=now)
-
-
-def _new(
-    sibling: Delivery, route: Route, position: int, sealer: Sealer, *, now: datetime
-) -> tuple[Delivery, SealedEntry]:
-    """Return an additional delivery of a package, copied from ``sibling``, and its ledger entry."""
-    held = route.held_reason is not None
-    delivery_id = delivery_id_of(sibling.package_id, route.address)
-    entry = sealer.seal(
-        Entry(
-            event=Event.CONSIGNMENT_HELD if held else Event.CONTENT_CONSIGNMENT,
-            at=now,
-            package_id=sibling.package_id,
-            delivery_id=delivery_id,
-            prev=sealer.entry_id(Event.SUBMISSION_ACCEPTANCE, sibling.package_id),
-            recipient=route.address,
-            served=route.served,
-            system=route.system_id,
-            reason=route.held_reason,
-            facts={RECEIVER: ADDED},
-        )
-    )
-    delivery = replace(
-        sibling,
-        id=delivery_id,
-        position=position,
-        address=route.address,
-        office_id=route.office_id,
-        system_id=route.system_id,
-        state=State.HELD if held else State.ROUTED,
-        held_reason=route.held_reason,
-        routed_at=now,
-        last_entry=entry.entry_id,
-        offered_at=None,
-        fetched_at=None,
-        confirmed_at=None,
-        ended_at=None,
-        status_code=None,
-        tries=0,
-        redirect_of=None,
-    )
-    return delivery, entry
+    return further_delivery(records.deliveries[0], route, position, sealer, now=now)
 
 
 def stop_recalled_before(
@@ -274,10 +233,16 @@ def stop_recalled_before(
     """Apply recalls that arrived before their documents; return the ids of recalled deliveries.
 
     A recall can overtake its document when several relays run, or when it uses the express lane.
+    It stops one document only: the first that comes, and none of several that come together.
     """
     names = {document.package.document_id for document in documents if document.package.document_id}
     asked: list[ChangeResult] = []
     for recall in early_recalls(connection, names) if names else ():
+        meant = [document for document in documents if recall.is_about(document.package)]
+        before = {r.target_package_id for r in requests_among(connection, [recall.package_id])}
+        packages = [*packages_by_id(connection, before).values(), *(d.package for d in meant)]
+        if len({(package.sign, package.subject) for package in packages}) != 1:
+            continue
         receivers = deliveries_of(connection, [recall.package_id])
         addresses = {delivery.address for delivery in receivers}
         # The code of a closed office stands for that office, not for its successor's own copy.
@@ -287,8 +252,7 @@ def stop_recalled_before(
             request_change(
                 delivery, kind=Kind.RECALL, by_package=recall.package_id, sealer=sealer, now=now
             )
-            for document in documents
-            if recall.is_about(document.package)
+            for document in meant
             for delivery in document.deliveries
             if delivery.address in addresses or delivery.office_id in offices
         ]

@@ -8,7 +8,8 @@ recall that is sent again then recalls it once more.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -22,12 +23,17 @@ from axis.delivery.states import OVER, Event, State
 from axis.delivery.values import Delivery
 from axis.ledger.entry import SealedEntry, Sealer
 from axis.services.dispatch.steps import Moved, in_turn, move
-from axis.store.deliveries import deliveries_of, lock_deliveries, save_deliveries
+from axis.store.deliveries import add_deliveries, deliveries_of, lock_deliveries, save_deliveries
 from axis.store.ledger import append
 from axis.store.outcomes import begin_anew, ended_without, returned_at
 from axis.store.requests import renew_requests, requests_among
 from axis.store.retention import bodies_came_again
-from axis.workers.relay.change_requests import ChangeResult, request_change
+from axis.workers.relay.change_requests import (
+    ChangeResult,
+    further_delivery,
+    request_change,
+    route_to_holder,
+)
 from axis.workers.relay.judge import ValidatedPackage
 
 #: How much the clocks of two machines may differ.
@@ -121,23 +127,44 @@ def recall_again(
         )
     if not asked:
         return []
-    waits = {
-        (change.request.package_id, change.request.office_id)
-        for change in asked.values()
-        if change.request.outcome is Outcome.PENDING
-    }
-    reopened = [
-        move(delivery, Event.SEND_AGAIN, sealer=sealer, now=now)
-        for delivery in deliveries_of(connection, {package_id for package_id, _ in waits})
-        if (delivery.package_id, delivery.office_id) in waits and delivery.state is State.CONFIRMED
-    ]
     renew_requests(connection, [change.request for change in asked.values()])
-    entries = [*(change.entry for change in asked.values()), *(step.entry for step in reopened)]
+    save_deliveries(connection, [change.delivery for change in asked.values()])
+    append(connection, [change.entry for change in asked.values()])
+    pending = [change for change in asked.values() if change.request.outcome is Outcome.PENDING]
+    return _deliver_requests(connection, pending, sealer, now=now)
+
+
+def _deliver_requests(
+    connection: sa.Connection, pending: Sequence[ChangeResult], sealer: Sealer, *, now: datetime
+) -> list[UUID]:
+    """Give each office that must answer the package that asks; return the ids of the deliveries.
+
+    An office that confirmed it gets it again. One that was stopped from getting the document the
+    first time may never have been sent the package.
+    """
+    siblings: dict[UUID, list[Delivery]] = defaultdict(list)
+    for delivery in deliveries_of(connection, {change.request.package_id for change in pending}):
+        siblings[delivery.package_id].append(delivery)
+    reopened: dict[UUID, Moved] = {}
+    added: list[tuple[Delivery, SealedEntry]] = []
+    for change in pending:
+        known = siblings[change.request.package_id]
+        own = [d for d in known if d.office_id == change.request.office_id] or [
+            d for d in known if d.address == change.delivery.address
+        ]
+        for delivery in own:
+            if delivery.state is State.CONFIRMED:
+                reopened[delivery.id] = move(delivery, Event.SEND_AGAIN, sealer=sealer, now=now)
+        if not own:
+            position, route = max(d.position for d in known) + 1, route_to_holder(change.delivery)
+            added.append(further_delivery(known[0], route, position, sealer, now=now))
+            known.append(added[-1][0])
+    entries = [*(step.entry for step in reopened.values()), *(entry for _, entry in added)]
     append(connection, [entry for entry in entries if entry is not None])
-    opened = [step.delivery for step in reopened]
-    save_deliveries(connection, [*(change.delivery for change in asked.values()), *opened])
-    begin_anew(connection, [delivery.id for delivery in opened])
-    return [delivery.id for delivery in opened]
+    save_deliveries(connection, [step.delivery for step in reopened.values()])
+    begin_anew(connection, list(reopened))
+    add_deliveries(connection, [delivery for delivery, _ in added])
+    return [*reopened, *(delivery.id for delivery, _ in added)]
 
 
 def _open(delivery: Delivery, route: Route | None, sealer: Sealer, now: datetime) -> list[Moved]:
