@@ -30,6 +30,41 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         assert replay(running, steps) == [], f"{fault} at step {at}"
 
 
+@pytest.mark.parametrize(
+    "history",
+    [
+        [
+            "send the circular",
+            "the town's system fetches",
+            Step("send status 01 of the town", InjectedFault(Fault.BEHIND, 1)),
+        ],
+        [
+            "send the circular",
+            "send its corrected copy",
+            "the town's system fetches",
+            "send status 02 of the town",
+        ],
+        [
+            "send the circular",
+            "the operator redirects to another office what the town's system has not taken",
+            "the town is merged into the city",
+            "send the recall from the city",
+        ],
+        [
+            "send the letter",
+            "send the update of the letter that removes the far office",
+            "send the letter again",
+            "the link works",
+            "send the update of the letter that removes the far office again",
+        ],
+    ],
+    ids=["clock behind", "ambiguous refusal", "redirected, then merged", "removed a second time"],
+)
+def test_rare_histories_keep_all_promises(running, history):
+    steps = [step if isinstance(step, Step) else Step(step) for step in history]
+    assert replay(running, steps) == []
+
+
 def test_a_walk_that_fails_is_shortened(running, monkeypatch):
     monkeypatch.setattr(commit, "send_again", lambda *_a, **_words: [])
     steps = [

@@ -128,11 +128,12 @@ def _to_be_asked(moment: Moment, document: Package, receivers: Iterable[str]) ->
 
 
 def _names_of(moment: Moment, axis: str, delivery: Delivery) -> set[str]:
-    """Return the codes by which a sender can refer to a delivery: as addressed, or the holder."""
+    """Return the codes by which a sender can refer to a delivery, or to those that it replaced."""
     records, origin = moment.after[axis], delivery
+    names = {delivery.address, moment.holder(delivery)}
     while origin.redirect_of is not None:
         origin = records.deliveries[origin.redirect_of]
-    names = {origin.address, delivery.address, moment.holder(delivery)}
+        names |= {origin.address, moment.holder(origin)}
     if origin.address not in moment.envelope(records.packages[origin.package_id]).addresses:
         names.add(GROUP)
     return names
@@ -172,6 +173,8 @@ def who_has_it_is_heard(moment: Moment) -> Iterator[str]:
                 in {_named(before, request.package_id), _named(before, request.target_package_id)}
             }
             after = moment.after[NATION].requests
+            if _is_ambiguous(refusal, before, (mine[key] for _, key in waits)):
+                continue
             if waits and all(request.answer_package_id != package.id for request in after):
                 yield f"{moment.name(package)} answers nothing that was asked: {refusal}"
         elif code in {"01", "02", "03"} and not package.accepted:
@@ -184,8 +187,15 @@ def who_has_it_is_heard(moment: Moment) -> Iterator[str]:
                 and delivery.state is not State.REFUSED
                 and delivery.status_code is None
             ]
-            if had:
+            if had and not (code == "02" and _is_ambiguous(refusal, before, had)):
                 yield f"{moment.name(package)} is refused: {refusal}"
+
+
+def _is_ambiguous(refusal: str, records: Records, deliveries: Iterable[Delivery]) -> bool:
+    """Return whether a status was refused because it fits several documents, and it does."""
+    packages = [records.packages[delivery.package_id] for delivery in deliveries]
+    documents = {package.id for package in packages if package.business_type == BusinessType.NEW}
+    return refusal == "status.ambiguous" and len(documents) > 1
 
 
 def _named(records: Records, package_id: UUID) -> str | None:

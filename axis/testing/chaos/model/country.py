@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
 
@@ -26,6 +26,8 @@ from axis.trust.pki import KeyKind, init_authority, issue, write_crls
 from axis.trust.sign import Signer, signer_of
 
 BEGIN: Final = datetime(2026, 3, 2, 2, 0, tzinfo=UTC)  #: a Monday morning in Vietnam
+#: When offices and certificates were registered: before any time that a wrong clock shows.
+_FOUNDED: Final = BEGIN - timedelta(days=2)
 
 MINISTRY: Final = "000.00.00.G22"  #: sends everything
 CITY: Final = "000.00.00.H41"
@@ -101,10 +103,10 @@ class Country:
 def build_axes(home: Path, injector: FaultInjector) -> Country:
     """Create both axes. Bodies and certificates go to ``home``, which the caller removes."""
     authority = home / "certs"
-    init_authority(authority, now=BEGIN, name="Model")
-    write_crls(authority, now=BEGIN, days=3650)
+    init_authority(authority, now=_FOUNDED, name="Model")
+    write_crls(authority, now=_FOUNDED, days=3650)
     issued = {
-        code: issue(authority, name=code, code=code, now=BEGIN, kind=KeyKind.P256)
+        code: issue(authority, name=code, code=code, now=_FOUNDED, kind=KeyKind.P256)
         for code in SIGNING
     }
     certificates = {code: certificate for code, (_, certificate) in issued.items()}
@@ -129,13 +131,13 @@ def _axis(
         ConnectedSystem(system_id=system, offices=codes, receives_by=way)
         for system, (way, codes) in SYSTEMS[name].items()
     ]
-    build_country(engine, "\n".join(["code,name,level", *lines]), systems, now=BEGIN)
-    bind_certificates(engine, [(certificates[code], [code]) for code in SIGNING], now=BEGIN)
+    build_country(engine, "\n".join(["code,name,level", *lines]), systems, now=_FOUNDED)
+    bind_certificates(engine, [(certificates[code], [code]) for code in SIGNING], now=_FOUNDED)
     for system, (way, _) in SYSTEMS[name].items():
         if way is ReceivesBy.WEBHOOK:
-            set_webhook(engine, system, _URL, by="model", now=BEGIN)
+            set_webhook(engine, system, _URL, by="model", now=_FOUNDED)
         elif way is ReceivesBy.PEER:
-            peer = Peer(system_id=system, url=_URL, token_file="-", ca_file=None, added_at=BEGIN)  # noqa: S106
+            peer = Peer(system_id=system, url=_URL, token_file="-", ca_file=None, added_at=_FOUNDED)  # noqa: S106
             add_peer(engine, peer, name=system, by="model")
     directory = current_directory(engine)
     settings = Settings(home=str(home / name), clock=ClockSettings(tries=2))

@@ -218,8 +218,27 @@ def both_axes_agree(moment: Moment) -> Iterator[str]:
         state = states.get((here.packages[delivery.package_id].digest, delivery.address))
         if state is State.CONFIRMED and delivery.state is not State.CONFIRMED:
             yield f"{delivery.address} has confirmed; its sender reads {delivery.state.value}"
-        elif state is None and delivery.state in UNFINISHED - {State.HELD, State.PARKED}:
+        elif (
+            state is None
+            and delivery.state in UNFINISHED - {State.HELD, State.PARKED}
+            and not _follows_what_expired(moment, delivery)
+        ):
             yield f"the axis of {delivery.address} has not got what waits for it"
+
+
+def _follows_what_expired(moment: Moment, delivery: Delivery) -> bool:
+    """Return whether a change goes to an office only because of a document that it never got."""
+    records = moment.after[NATION]
+    if delivery.address in moment.envelope(records.packages[delivery.package_id]).addresses:
+        return False
+    targets = [
+        records.deliveries[request.delivery_id]
+        for request in records.requests
+        if (request.package_id, request.office_id) == (delivery.package_id, delivery.office_id)
+    ]
+    return bool(targets) and all(
+        target.state is State.EXPIRED and target.fetched_at is None for target in targets
+    )
 
 
 #: All invariants by their name in reports.
