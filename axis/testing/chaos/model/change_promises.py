@@ -78,7 +78,7 @@ def who_has_it_can_be_asked_for_it(moment: Moment) -> Iterator[str]:
             continue  # nothing is left to recall, or it is ambiguous which document is meant
         if not asks.accepted:
             code = asks.refusal.code if asks.refusal else "–"
-            if not code.endswith(".ambiguous") or _updated(records, meant) <= due.keys():
+            if not code.endswith(".ambiguous") or _may_be_meant(records, meant) <= due.keys():
                 yield f"{moment.name(asks)} is refused: {code}"
             continue
         outcomes = {
@@ -100,9 +100,10 @@ def who_has_it_can_be_asked_for_it(moment: Moment) -> Iterator[str]:
                 yield f"{moment.name(asks)} is accepted; {delivery.address} can still take it"
 
 
-def _updated(records: Records, documents: Iterable[Package]) -> set[UUID]:
-    """Return the ids of the documents with an update, which a recall may mean too."""
+def _may_be_meant(records: Records, documents: Iterable[Package]) -> set[UUID]:
+    """Return the ids of the documents with an update or a status, which a recall may mean too."""
     targets = {r.target_package_id for r in records.requests if r.kind is Kind.UPDATE}
+    targets |= {d.package_id for d in records.deliveries.values() if d.status_code is not None}
     return targets & {document.id for document in documents}
 
 
@@ -175,6 +176,8 @@ def who_has_it_is_heard(moment: Moment) -> Iterator[str]:
             after = moment.after[NATION].requests
             if _is_ambiguous(refusal, before, (mine[key] for _, key in waits)):
                 continue
+            # A package of the same batch may have ended a request before.
+            waits &= {(r.package_id, r.delivery_id) for r in after if r.outcome is Outcome.PENDING}
             if waits and all(request.answer_package_id != package.id for request in after):
                 yield f"{moment.name(package)} answers nothing that was asked: {refusal}"
         elif code in {"01", "02", "03"} and not package.accepted:

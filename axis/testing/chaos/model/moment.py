@@ -75,13 +75,18 @@ class Moment:
     def due_again(self) -> set[tuple[str, UUID]]:
         """Return axis and id of the reopened deliveries that an office has to fetch once more.
 
-        These are documents that it had given back, and recalls that ask for them a second time.
+        These are documents that it had given back, recalls that ask for them a second time, and
+        what had expired at one system and now goes to another.
         """
         return {
             (axis, before.id)
             for axis, before, after in self.moved()
             if after.routed_at != before.routed_at
-            and (self._is_returned(axis, before) or self._asks_again(axis, before))
+            and (
+                self._is_returned(axis, before)
+                or self._asks_again(axis, before)
+                or (before.state is State.EXPIRED and after.system_id != before.system_id)
+            )
         }
 
     def _is_returned(self, axis: str, delivery: Delivery) -> bool:
