@@ -57,8 +57,40 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "the link works",
             "send the update of the letter that removes the far office again",
         ],
+        [
+            "send the circular",
+            "send the recall from the city",
+            "the city's system works off its queue",
+            "31 days pass, and bodies that are over are purged",
+            "send the circular again",
+            "the city's system works off its queue",
+            "send the recall from the city again",
+        ],
+        [
+            "send the letter",
+            "the city's system fetches",
+            "61 days pass",
+            "send the letter again",
+            "the city's system confirms",
+        ],
+        [
+            "send the circular",
+            "the town's system fetches",
+            "the town is divided, and its Công văn go to the city",
+            "send the update that adds the town",
+            "the city's system fetches",
+            "send status 13 to the town",
+        ],
     ],
-    ids=["clock behind", "ambiguous refusal", "redirected, then merged", "removed a second time"],
+    ids=[
+        "clock behind",
+        "ambiguous refusal",
+        "redirected, then merged",
+        "removed a second time",
+        "purged recall sent again",
+        "fetched after a late confirmation",
+        "versions at two successors",
+    ],
 )
 def test_rare_histories_keep_all_promises(running, history):
     steps = [step if isinstance(step, Step) else Step(step) for step in history]

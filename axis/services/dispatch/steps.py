@@ -139,7 +139,8 @@ def move(
 
 def _needs_no_entry(delivery: Delivery, event: Event, after: State) -> bool:
     if event is Event.FETCH:
-        return delivery.fetched_at is not None and delivery.fetched_at >= delivery.routed_at
+        is_fetched = delivery.fetched_at is not None and delivery.fetched_at >= delivery.routed_at
+        return is_fetched or delivery.state is State.CONFIRMED
     if event is Event.RELEASE:
         return delivery.state is State.FETCHED
     return event is Event.OFFER or after is delivery.state

@@ -109,6 +109,15 @@ def with_holders(
             continue
         routes[OrganId(delivery.address)] = route_to_holder(delivery)
         goes_to[delivery.office_id] = delivery.office_id
+    # An address has one delivery. Where that follows a document, its office answers in the place of
+    # the one that the address leads to.
+    reached = {route.office_id for route in routes.values()}
+    instead = {
+        route.office_id: routes[route.address].office_id
+        for route in admission.routes
+        if route.office_id not in reached
+    }
+    goes_to = {office: instead.get(asked, asked) for office, asked in goes_to.items()}
     return replace(admission, routes=tuple(routes.values())), goes_to
 
 

@@ -164,6 +164,7 @@ def _deliver_requests(
     save_deliveries(connection, [step.delivery for step in reopened.values()])
     begin_anew(connection, list(reopened))
     add_deliveries(connection, [delivery for delivery, _ in added])
+    bodies_came_again(connection, siblings.keys())
     return [*reopened, *(delivery.id for delivery, _ in added)]
 
 
