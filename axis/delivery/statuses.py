@@ -151,11 +151,11 @@ def _report(
 ) -> Meaning:
     """Return the effect of a receiver's status on the one document that it refers to.
 
-    If it would advance several documents, it applies to the latest one that the receiver's system
-    has fetched. A refusal (02) is accepted only if it is certain which document is meant.
+    Documents that the receiver's system has not fetched count only if it has none. If the status
+    would advance several, it applies to the latest; a refusal (02) is then ambiguous.
     """
     groups = narrow(documents(received), signs=(sign,))
-    groups.sort(key=lambda group: any(d.fetched for d in group))
+    groups = [group for group in groups if any(d.fetched for d in group)] or groups
     meanings: list[Meaning] = []
     refusal: AxisError | None = None
     for document in reversed(groups):

@@ -268,6 +268,19 @@ def test_a_recall_that_overtook_two_documents_with_one_id_never_stops_both(world
     assert states == ["routed" if together else "recalled", "routed"]
 
 
+@pytest.mark.parametrize("code", ["01", "02"])
+def test_a_status_is_about_the_fetched_one_of_two_documents_with_one_id(world, code):
+    monday, thursday = meetings()
+    first = world.send(monday)
+    world.take(world.deliveries(first)[OTHER])
+    second = world.send(thursday)
+    for text in ("lần đầu", "lần nữa"):
+        report = statuses.status(StatusCode(code), monday, reporter=OTHER)
+        data = world.axis.sign(OTHER, encode(structs.replace(report, description=text)))
+        assert world.answer(world.relay(data, system="khac")[0]) == "accepted"
+    assert [world.deliveries(sent)[OTHER].status_code for sent in (first, second)] == [code, None]
+
+
 # --- fetched and never confirmed ---
 
 
