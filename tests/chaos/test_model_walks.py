@@ -78,6 +78,7 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "the town's system fetches",
             "the town is divided, and its Công văn go to the city",
             "send the update that adds the town",
+            "the clock works",
             "the city's system fetches",
             "send status 13 to the town",
         ],

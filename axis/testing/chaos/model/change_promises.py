@@ -88,7 +88,8 @@ def who_has_it_can_be_asked_for_it(moment: Moment) -> Iterator[str]:
         }
         for delivery in next(iter(due.values())):
             outcome, after = outcomes.get(delivery.id), records.deliveries[delivery.id]
-            if after.state is State.RECALLED or delivery.package_id in again:
+            is_again = delivery.package_id in again or after.routed_at != delivery.routed_at
+            if after.state is State.RECALLED or is_again:
                 continue  # another recall of the batch stopped it, or its sender sent it again
             if outcome is None and outcomes and len(meant) > 1 and _is_asked(records, delivery):
                 continue  # it was recalled before, so this recall means the other document
@@ -174,7 +175,8 @@ def who_has_it_is_heard(moment: Moment) -> Iterator[str]:
                 in {_named(before, request.package_id), _named(before, request.target_package_id)}
             }
             after = moment.after[NATION].requests
-            if _is_ambiguous(refusal, before, (mine[key] for _, key in waits)):
+            asked = {r.delivery_id for r in after if r.outcome is Outcome.PENDING} & mine.keys()
+            if _is_ambiguous(refusal, before, (mine[key] for key in asked)):
                 continue
             # A package of the same batch may have ended a request before.
             waits &= {(r.package_id, r.delivery_id) for r in after if r.outcome is Outcome.PENDING}

@@ -106,7 +106,7 @@ def build_axes(home: Path, injector: FaultInjector) -> Country:
     init_authority(authority, now=_FOUNDED, name="Model")
     write_crls(authority, now=_FOUNDED, days=3650)
     issued = {
-        code: issue(authority, name=code, code=code, now=_FOUNDED, kind=KeyKind.P256)
+        code: issue(authority, name=code, code=code, now=_FOUNDED, kind=KeyKind.P256, days=3650)
         for code in SIGNING
     }
     certificates = {code: certificate for code, (_, certificate) in issued.items()}

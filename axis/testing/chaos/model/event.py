@@ -24,6 +24,7 @@ class Effects:
     """Effects of an event that cannot be read from the database."""
 
     judged: tuple[UUID, ...] = ()  #: packages that the relay of the ministry's axis processed
+    sent_again: UUID | None = None  #: the package that its sender submitted once more
     refused: tuple[Refused, ...] = ()
     by_system: bool = False  #: a receiving system refused a delivery
     by_operator: bool = False  #: an operator acted on deliveries

@@ -69,7 +69,7 @@ def send_again(name: str) -> Event:
 
     def do(world: World) -> Effects:
         world.submit(world.packages[name])
-        return Effects(judged=tuple(world.relay()))
+        return Effects(judged=tuple(world.relay()), sent_again=world.packages[name].id)
 
     return Event(
         name=f"send {name} again",

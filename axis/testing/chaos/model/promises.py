@@ -30,7 +30,7 @@ from axis.testing.chaos.model.moment import UNFINISHED, WAITS, Moment
 from axis.testing.chaos.model.packages import GROUP
 
 LIFE: Final = {Lane.EXPRESS: timedelta(days=15), Lane.NORMAL: timedelta(days=60)}
-CLOCKS: Final = timedelta(days=1)  #: clock errors up to this size are tolerated
+CLOCKS: Final = timedelta(days=1)  #: how far a clock may be ahead or behind
 
 
 Promise = Callable[[Moment], Iterator[str]]
@@ -88,7 +88,7 @@ def nothing_ends_on_weak_evidence(moment: Moment) -> Iterator[str]:
             continue
         if delivery.state is State.EXPIRED:
             waited = moment.now - moment.available[delivery.id]
-            if waited < LIFE[delivery.lane] - CLOCKS:
+            if waited < LIFE[delivery.lane] - CLOCKS * (1 if moment.is_clock_right else 2):
                 yield f"the delivery to {delivery.address} expired after {waited.days} days"
         elif delivery.state is State.REFUSED and not moment.effects.by_system:
             yield f"the delivery to {delivery.address} was refused, and not by its system"
@@ -124,7 +124,7 @@ def _has_ended_there(moment: Moment, axis: str, delivery: Delivery) -> bool:
 def a_second_sending_is_not_in_vain(moment: Moment) -> Iterator[str]:
     """After the same bytes were accepted again, a delivery waits for each office without them."""
     for package in moment.judged() if moment.is_clock_right else ():
-        if package.id not in moment.before[NATION].packages or not package.accepted:
+        if package.id != moment.effects.sent_again or not package.accepted:
             continue
         for delivery in moment.after[NATION].of_package(package.id):
             is_lost = delivery.state in {State.REFUSED, State.UNDELIVERABLE}
