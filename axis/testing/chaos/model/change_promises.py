@@ -190,9 +190,9 @@ def who_has_it_is_heard(moment: Moment) -> Iterator[str]:
                 and before.packages[delivery.package_id].business_type is not None
                 and delivery.fetched_at is not None
                 and delivery.state is not State.REFUSED
-                and delivery.status_code is None
             ]
-            if had and not (code == "02" and _is_ambiguous(refusal, before, had)):
+            is_first = any(delivery.status_code is None for delivery in had)
+            if is_first and not (code == "02" and _is_ambiguous(refusal, before, had)):
                 yield f"{moment.name(package)} is refused: {refusal}"
 
 

@@ -297,6 +297,8 @@ def _tell(world: World) -> Effects:
     for _ in range(3):
         world.pass_time(timedelta(hours=7))
         world.tell()
+    with world.injector.paused():
+        product.note_scheduler(world.home, now=world.now)  # it was running, so this is no gap
     return Effects()
 
 
