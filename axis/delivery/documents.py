@@ -19,6 +19,7 @@ from axis.delivery.course import may_have
 from axis.delivery.states import FINAL, State
 
 RECALL: Final = 1  #: BussinessDocType of a recall
+UPDATE: Final = 2  #: BussinessDocType of an update
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -80,7 +81,23 @@ def _group_of(
             group for group in groups if group[0].sender_office == delivery.sender_office
         ]
         return from_sender[-1] if from_sender else None
-    return next((group for group in groups if is_same(group[0], delivery)), None)
+    for group in groups:
+        original = next((sent for sent in group if not sent.business_type), None)
+        if is_same(original or group[0], delivery) or (
+            original is None and _is_update_of(group[0], delivery)
+        ):
+            return group
+    return None
+
+
+def _is_update_of(update: Addressed, document: Addressed) -> bool:
+    """Return whether an update with a DocumentId of its own came before this, its document."""
+    return (
+        update.business_type == UPDATE
+        and update.sender_office == document.sender_office
+        and update.document_id != document.document_id
+        and is_numbered(document.sign)
+    )
 
 
 def is_same(first: Addressed, second: Addressed) -> bool:

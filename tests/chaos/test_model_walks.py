@@ -82,6 +82,22 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "the city's system fetches",
             "send status 13 to the town",
         ],
+        [
+            "send the circular",
+            "send the recall from the town",
+            "the operator gives up what the town's system has not taken",
+            "the town is merged into the city",
+            "send the recall from the town again",
+            "send the circular again",
+            "the city's system works off its queue",
+            "send the recall from the town again",
+        ],
+        [
+            "send the update of the letter that adds the town",
+            "send the letter",
+            "the link works",
+            "send the recall of the letter",
+        ],
     ],
     ids=[
         "clock behind",
@@ -91,6 +107,8 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "purged recall sent again",
         "fetched after a late confirmation",
         "versions at two successors",
+        "recall sent again after a merger",
+        "update before its document, over the link",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):

@@ -26,7 +26,7 @@ from axis.services.dispatch.steps import Moved, in_turn, move
 from axis.store.deliveries import add_deliveries, deliveries_of, lock_deliveries, save_deliveries
 from axis.store.ledger import append
 from axis.store.outcomes import begin_anew, ended_without, returned_at
-from axis.store.requests import renew_requests, requests_among
+from axis.store.requests import hand_on_requests, renew_requests, requests_among
 from axis.store.retention import bodies_came_again
 from axis.workers.relay.change_requests import (
     ChangeResult,
@@ -148,17 +148,22 @@ def _deliver_requests(
     reopened: dict[UUID, Moved] = {}
     added: list[tuple[Delivery, SealedEntry]] = []
     for change in pending:
-        known = siblings[change.request.package_id]
-        own = [d for d in known if d.office_id == change.request.office_id] or [
+        request, known = change.request, siblings[change.request.package_id]
+        own = [d for d in known if d.office_id == request.office_id] or [
             d for d in known if d.address == change.delivery.address
         ]
-        for delivery in own:
-            if delivery.state is State.CONFIRMED:
-                reopened[delivery.id] = move(delivery, Event.SEND_AGAIN, sealer=sealer, now=now)
         if not own:
             position, route = max(d.position for d in known) + 1, route_to_holder(change.delivery)
             added.append(further_delivery(known[0], route, position, sealer, now=now))
-            known.append(added[-1][0])
+            own = [added[-1][0]]
+            known += own
+        for delivery in own:
+            if delivery.state is State.CONFIRMED:
+                reopened[delivery.id] = move(delivery, Event.SEND_AGAIN, sealer=sealer, now=now)
+        if own[0].office_id != request.office_id:  # it was merged or divided since
+            hand_on_requests(
+                connection, [(request.package_id, request.office_id, own[0].office_id)]
+            )
     entries = [*(step.entry for step in reopened.values()), *(entry for _, entry in added)]
     append(connection, [entry for entry in entries if entry is not None])
     save_deliveries(connection, [step.delivery for step in reopened.values()])
