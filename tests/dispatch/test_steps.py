@@ -52,6 +52,7 @@ def test_every_step_that_is_news_has_its_evidence(now, state: State, event: Even
         event is Event.OFFER
         or (after is state and event not in {Event.RELEASE, Event.FETCH})
         or (event is Event.RELEASE and state is State.FETCHED)
+        or (event is Event.FETCH and state is State.CONFIRMED)
     )
 
 
