@@ -21,6 +21,7 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, NamedTuple, ParamSpec, TypeVar
 from uuid import UUID
 
+from adapters.gateway.appends import Appends
 from adapters.gateway.arrivals import Arrivals
 from adapters.gateway.batching import BatchExecutor
 from adapters.gateway.broker import BrokerConnection
@@ -97,6 +98,7 @@ class Installation:
         self.settings = settings
         self.engine = engine
         self.bodies = open_bodies(settings)
+        self.appends = Appends()
         self.callers = Callers(engine, self._secret_key)
         self.calls = Calls(engine)
         self.connection_checks = ConnectionChecks(engine)

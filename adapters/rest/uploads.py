@@ -75,12 +75,14 @@ async def create(call: Call) -> Answer:
 async def show(call: Call) -> Answer:
     """Return the state of an upload."""
     _demand_tus(call)
+    upload_id = call.identifier("upload_id")
+    await call.installation.appends.wait(upload_id)
     upload = await call.installation.in_thread(
         show_upload,
         call.installation.engine,
         call.installation.bodies,
         system_id=call.caller.system_id,
-        upload_id=call.identifier("upload_id"),
+        upload_id=upload_id,
     )
     headers = await _state(call, upload)
     if upload.metadata is not None:
@@ -97,17 +99,18 @@ async def append(call: Call) -> Answer:
     most = installation.settings.parts.part_bytes
     if call.length is not None and offset + call.length > most:
         raise AxisError("http.body-too-large", limit=most)
-    upload = await append_upload(
-        call.submitted(limit=most, must_end=False),
-        engine=installation.engine,
-        bodies=installation.bodies,
-        system_id=call.caller.system_id,
-        upload_id=upload_id,
-        offset=offset,
-        settings=installation.settings.parts,
-        now=call.now,
-        size_bytes=_announced_length(call),
-    )
+    with installation.appends.running(upload_id):
+        upload = await append_upload(
+            call.submitted(limit=most, must_end=False),
+            engine=installation.engine,
+            bodies=installation.bodies,
+            system_id=call.caller.system_id,
+            upload_id=upload_id,
+            offset=offset,
+            settings=installation.settings.parts,
+            now=call.now,
+            size_bytes=_announced_length(call),
+        )
     return Answer(status=204, headers=await _state(call, upload))
 
 

@@ -204,6 +204,24 @@ async def test_an_upload_is_resumed_where_it_broke_off(quiet: Gateway):
         assert foreign.status_code == 404
 
 
+async def test_the_offset_includes_what_an_earlier_request_is_still_storing(quiet: Gateway):
+    sender, asked = quiet.of("vpcp"), []
+    begun = await sender.post("/v1/uploads", headers=TUS | {"upload-length": "900000"})
+    where = begun.headers["location"]
+    file = quiet.axis.bodies.root / "uploads" / where.rpartition("/")[2]
+
+    async def slowly():
+        yield bytes(300_000)
+        while not file.stat().st_size:
+            await asyncio.sleep(0.02)
+        asked.append(asyncio.create_task(_offset(sender, where)))
+        await asyncio.wait(asked, timeout=0.3)
+        yield bytes(1000)
+
+    await sender.patch(where, headers=OFFSETS | {"upload-offset": "0"}, content=slowly())
+    assert await asked[0] == 301_000
+
+
 async def test_an_upload_speaks_the_protocol(quiet: Gateway):
     sender = quiet.of("vpcp")
     spoken = await sender.options("/v1/uploads")
