@@ -257,6 +257,21 @@ if __name__ == "__main__":
 """
 
 
+def test_processes_that_start_together_leave_the_environment_as_it_was(monkeypatch) -> None:
+    ensure_running, pauses = isolation.forkserver.ensure_running, [0.4, 0.2]
+
+    def slowly() -> None:
+        ensure_running()
+        time.sleep(pauses.pop() if pauses else 0)
+
+    monkeypatch.setattr(isolation.forkserver, "ensure_running", slowly)
+    monkeypatch.delenv("PYTHONSAFEPATH", raising=False)
+    with Pool(workers=2, limits=Limits()) as pool, ThreadPoolExecutor(2) as threads:
+        refusals = list(threads.map(pool.submit, [b"<broken"] * 2))
+    assert [refusal.code for refusal in refusals] == ["envelope.truncated"] * 2
+    assert os.environ.pop("PYTHONSAFEPATH", None) is None
+
+
 def test_a_folder_of_the_same_name_where_it_is_started_is_not_imported(tmp_path: Path) -> None:
     program = tmp_path / "program" / "start.py"
     program.parent.mkdir()

@@ -246,13 +246,15 @@ class _Day:
         done = self._place.run(program, *words)
         for line in done.stdout.splitlines():
             self._teller.note(f"{program}: {line}")
-        if done.returncode != code:
+        # An uncaught exception also ends with 1, like a refused package.
+        is_right = done.returncode == code and "Traceback" not in done.stderr
+        if not is_right:
             self._teller.note(done.stderr[-2000:])
         self._teller.check(
-            done.returncode == code,
+            is_right,
             f"{program} {' '.join(words[:1])} ended as it should",
             f"{program} {' '.join(words[:1])} kết thúc đúng",
         )
-        if done.returncode != code:
+        if not is_right:
             raise _ProgramFailedError
         return done.stdout

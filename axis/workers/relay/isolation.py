@@ -34,6 +34,7 @@ from axis.trust.examine.wire import decode_answers, encode_answers
 
 _CONTEXT: Final = multiprocessing.get_context("forkserver")
 _PRELOAD: Final = ["axis.workers.relay.isolation"]
+_CHANGING_ENVIRONMENT: Final = threading.Lock()
 _START_S: Final = 60.0  #: seconds after which a process that is not ready has failed
 _AT_ONCE: Final = 64 * 1024  #: bytes that a pipe takes at once; more are sent by a thread
 
@@ -204,15 +205,16 @@ def _start_server() -> None:
     Python would let it import from the working directory first, and so take any folder named
     ``axis`` where somebody starts the axis for this package.
     """
-    before = os.environ.get("PYTHONSAFEPATH")
-    os.environ["PYTHONSAFEPATH"] = "1"
-    try:
-        forkserver.ensure_running()
-    finally:
-        if before is None:
-            del os.environ["PYTHONSAFEPATH"]
-        else:
-            os.environ["PYTHONSAFEPATH"] = before
+    with _CHANGING_ENVIRONMENT:
+        before = os.environ.get("PYTHONSAFEPATH")
+        os.environ["PYTHONSAFEPATH"] = "1"
+        try:
+            forkserver.ensure_running()
+        finally:
+            if before is None:
+                del os.environ["PYTHONSAFEPATH"]
+            else:
+                os.environ["PYTHONSAFEPATH"] = before
 
 
 class _Examiner:
