@@ -88,7 +88,7 @@ class Hub:
             executors = Executors(self.context)
             ended = asyncio.Event()
             reporting = asyncio.create_task(verdicts.serve(ended))
-            noting_calls = asyncio.create_task(self.context.calls.run())
+            noting_calls = asyncio.create_task(self.context.calls.run(asyncio.to_thread))
             try:
                 while not stop.is_set():
                     await self._update_sessions(consuming, intake, executors)

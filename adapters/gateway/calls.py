@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING, Final
@@ -68,9 +69,9 @@ class Calls:
             self._fresh |= fresh
             log.info("who called is written down later", extra={"code": error.code})
 
-    async def run(self) -> None:
-        """Write periodically until cancelled."""
+    async def run(self, in_thread: Callable[[Callable[[], None]], Awaitable[None]]) -> None:
+        """Write periodically until cancelled, in the threads of ``in_thread``."""
         while True:
             await asyncio.sleep(EVERY_S)
             if self._fresh:
-                await asyncio.to_thread(self.write)
+                await in_thread(self.write)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
@@ -49,11 +49,11 @@ class ConnectionChecks:
         """
         self._waiting = waiting_checks(self._engine)
 
-    async def run(self) -> None:
-        """Read periodically until cancelled."""
+    async def run(self, in_thread: Callable[[Callable[[], None]], Awaitable[None]]) -> None:
+        """Read periodically until cancelled, in the threads of ``in_thread``."""
         while True:
             try:
-                await asyncio.to_thread(self.read)
+                await in_thread(self.read)
             except AxisError as error:
                 log.info("connection checks are read later", extra={"code": error.code})
             await asyncio.sleep(EVERY_S)

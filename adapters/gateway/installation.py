@@ -164,7 +164,8 @@ class Installation:
         """
         works = (
             *(self.broker.run, self.verdicts.run, self.arrivals.run),
-            *(self.calls.run, self.connection_checks.run),
+            partial(self.calls.run, self.in_thread),
+            partial(self.connection_checks.run, self.in_thread),
         )
         tasks = [asyncio.create_task(_keep_running(work)) for work in works]
         try:
