@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from typing import Final
 from uuid import UUID
 
-#: The longest wait (s) for them to end; one may come from a connection that is still open.
+#: The longest wait (s) for an appending request to end; its connection may still be open.
 WAIT_S: Final = 5.0
 
 

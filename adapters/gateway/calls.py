@@ -70,7 +70,7 @@ class Calls:
             log.info("who called is written down later", extra={"code": error.code})
 
     async def run(self, in_thread: Callable[[Callable[[], None]], Awaitable[None]]) -> None:
-        """Write periodically until cancelled, in the threads of ``in_thread``."""
+        """Write periodically until cancelled; ``in_thread`` runs the blocking query."""
         while True:
             await asyncio.sleep(EVERY_S)
             if self._fresh:

@@ -50,7 +50,7 @@ class ConnectionChecks:
         self._waiting = waiting_checks(self._engine)
 
     async def run(self, in_thread: Callable[[Callable[[], None]], Awaitable[None]]) -> None:
-        """Read periodically until cancelled, in the threads of ``in_thread``."""
+        """Read periodically until cancelled; ``in_thread`` runs the blocking query."""
         while True:
             try:
                 await in_thread(self.read)

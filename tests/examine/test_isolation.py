@@ -261,6 +261,7 @@ def test_processes_that_start_together_leave_the_environment_as_it_was(monkeypat
     ensure_running, pauses = isolation.forkserver.ensure_running, [0.4, 0.2]
 
     def slowly() -> None:
+        """Make the first thread restore the environment before the second does."""
         ensure_running()
         time.sleep(pauses.pop() if pauses else 0)
 

@@ -182,12 +182,8 @@ async def test_an_upload_is_resumed_where_it_broke_off(quiet: Gateway):
     async with asyncio.timeout(120):
         while (offset := await _offset(sender, where)) != half:
             await asyncio.sleep(0.02)
-        # The broken call holds the upload until its bytes are on the disk.
-        wrong_offset = OFFSETS | {"upload-offset": "7"}
-        while (
-            wrong := await sender.patch(where, headers=wrong_offset, content=b"x")
-        ).status_code == 503:
-            await asyncio.sleep(0.02)
+        await _offset(sender, where)  # waits for the broken request to end
+    wrong = await sender.patch(where, headers=OFFSETS | {"upload-offset": "7"}, content=b"x")
     assert (wrong.status_code, wrong.json()["code"]) == (409, "part.upload-offset")
     rest = await sender.patch(
         where, headers=OFFSETS | {"upload-offset": str(offset)}, content=content[offset:]

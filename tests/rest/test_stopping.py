@@ -21,7 +21,7 @@ async def test_stopping_waits_for_a_query_in_the_background(
     def read(_checks: ConnectionChecks) -> None:
         began.set()
         stopping.wait(120)
-        time.sleep(1)
+        time.sleep(1)  # outlasts a gateway that stops without waiting
         ended.set()
 
     monkeypatch.setattr(ConnectionChecks, "read", read)
