@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Mapping
+import time
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from email.utils import parsedate_to_datetime
@@ -175,14 +176,38 @@ def _look_from_above(context: CheckContext, broker: Broker) -> None:
                 *view.read("policies", vhost),
                 *view.read("operator-policies", vhost),
             ]
-            # Newer versions still name a queue's former leader; only this check shows its absence.
-            check = "quorum-queues-without-elected-leaders"
-            leaders = view.ask("health", "checks", check, "vhost", vhost)
-            if leaders.status_code == 503:
-                broker.leaderless = {queue["name"] for queue in leaders.json().get("queues", ())}
+            broker.leaderless = _leaderless(view, vhost, broker.queues)
             alarms = view.ask("health", "checks", "alarms")
             if alarms.status_code == 503:
                 broker.alarms = [str(alarm) for alarm in alarms.json().get("alarms", ["alarm"])]
             broker.managed = True
     except BusUnavailableError as error:
         broker.unseen = str(error.facts["reason"])
+
+
+def _leaderless(view: View, vhost: str, queues: Iterable[str]) -> set[str]:
+    """Return the queues without a leader; newer versions list them with their former leader.
+
+    Where the health check for this is missing (RabbitMQ 4.0), the queues are asked one by one, in
+    the given order, as far as time allows.
+    """
+    check = view.ask("health", "checks", "quorum-queues-without-elected-leaders", "vhost", vhost)
+    if check.status_code == 503:
+        return {queue["name"] for queue in check.json().get("queues", ())}
+    found: set[str] = set()
+    if check.status_code != 404:
+        return found
+    deadline = time.monotonic() + _MANAGEMENT_S
+    for queue in queues:
+        try:
+            status = view.ask("queues", "quorum", vhost, queue, "status")
+        except BusUnavailableError:
+            break  # a silent node; the other checks must still be made
+        if status.is_success and not any(
+            replica.get("Raft State") == "leader" for replica in status.json()
+        ):
+            found.add(queue)
+        # 404: an older version, whose list of queues shows the missing leader.
+        if status.status_code == 404 or time.monotonic() > deadline:
+            break
+    return found
