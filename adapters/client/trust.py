@@ -12,6 +12,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
+from msgspec.structs import replace
+
 from adapters.client.errors import (
     NotAddressedError,
     NotOursError,
@@ -58,7 +60,8 @@ class Trust:
             groups: codes of the address groups that our offices belong to; a package to a group
                 does not name its members.
             weak: weaknesses of present systems' signatures to accept, while the axis accepts them;
-                ``signature.weak`` tells when this was used.
+                ``signature.weak`` tells when this was used. ``legacy-authority`` needs no entry
+                here: it is accepted if ``anchors`` contains the Government's G1 authorities.
             types: message types beyond edXML's own; default: those shipped with this library.
 
         Raises:
@@ -102,17 +105,19 @@ class Trust:
         found = inspect(body, limits=TAKEN, second_opinion=True, types=self._types)
         signature = self._signature(found)
         # 2. Check the signer.
-        self._judge(found.envelope, signature, at)
-        return found.envelope, signature
+        return found.envelope, self._judge(found.envelope, signature, at)
 
     def _signature(self, found: Inspection) -> VerifiedSignature:
         if found.weak is not None and found.weak.weak in self._weak:
             return found.weak
         return found.verified()
 
-    def _judge(self, envelope: Envelope, signature: VerifiedSignature, at: datetime) -> None:
+    def _judge(
+        self, envelope: Envelope, signature: VerifiedSignature, at: datetime
+    ) -> VerifiedSignature:
+        """Check the signer; return the signature, marked as weak if its authority is weak."""
         if signature.weak is Weakness.UNSIGNED:
-            return  # allowed by the setting above; there is no certificate to check
+            return signature  # allowed by the setting above; there is no certificate to check
         sender = envelope.sender.organ_id
         pinned = self._pins.get(sender)
         certificate = read_der(signature.certificate_der)
@@ -122,10 +127,13 @@ class Trust:
                     "client.not-pinned", sender=sender, got=signature.certificate_sha256.hex()[:12]
                 )
             check_validity(certificate.x509, at)
-            return
+            return signature
         if self._material is None:
             raise AxisError("client.no-trust")
-        judge_of(self._material()).judge(certificate, at)
+        path = judge_of(self._material()).judge(certificate, at)
+        if path.weak and signature.weak is None:
+            return replace(signature, weak=Weakness.AUTHORITY)
+        return signature
 
     def demand_addressed(self, envelope: Envelope, delivery: Delivery) -> None:
         """Check that the sender signed the delivery's address, and that it is our office.

@@ -212,7 +212,7 @@ def came(
         ]
     lines += [
         ("delivery", str(facts.get("delivery_id"))),
-        ("signed", signature.certificate_sha256.hex()[:12] if not signature.weak else None),
+        ("signed", signature.certificate_sha256.hex()[:12] or None),
         ("weak", str(signature.weak) if signature.weak else None),
     ]
     if instead is not None:

@@ -18,6 +18,7 @@ from axis.store.tables.trust import (
 )
 from axis.trust.certificates import Certificate
 from axis.trust.material import Material
+from axis.trust.names import hide_identity_numbers
 from axis.trust.registry import (
     Binding,
     RegisteredCertificate,
@@ -81,7 +82,11 @@ def list_certificates(
     if expiring_before is not None:
         query = query.where(CERTIFICATE.c.not_after < expiring_before)
     return [
-        RegisteredCertificate(**row._asdict(), bindings=tuple(bindings[row.sha256]))
+        RegisteredCertificate(
+            # Rows that an earlier release wrote may contain identity numbers.
+            **{**row._asdict(), "subject": hide_identity_numbers(row.subject)},
+            bindings=tuple(bindings[row.sha256]),
+        )
         for row in connection.execute(query)
     ]
 

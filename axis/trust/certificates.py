@@ -18,6 +18,8 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat,
 
 from axis.errors import AxisError
 from axis.trust.algorithms import PublicKey, describe_key, is_strong
+from axis.trust.extensions import read_extensions
+from axis.trust.names import hide_identity_numbers
 from axis.trust.pem import name_of, read_blocks
 
 DER_BYTES: Final = 16_384  #: most bytes of a certificate
@@ -45,10 +47,7 @@ class Certificate:
     @property
     def issuer(self) -> str:
         """The issuer for people (RFC 4514); never used for decisions."""
-        try:
-            return self.x509.issuer.rfc4514_string()
-        except ValueError:
-            return "?"
+        return issuer_of(self.x509)
 
     @property
     def serial(self) -> str:
@@ -99,9 +98,17 @@ def read_der(der: bytes) -> Certificate:
 
 
 def subject_of(certificate: x509.Certificate) -> str:
-    """Return the subject for people, or a question mark if it cannot be read."""
+    """Return the subject for display, without identity numbers; ``?`` if it cannot be read."""
     try:
-        return certificate.subject.rfc4514_string()
+        return hide_identity_numbers(certificate.subject.rfc4514_string())
+    except ValueError:
+        return "?"
+
+
+def issuer_of(signed: x509.Certificate | x509.CertificateRevocationList) -> str:
+    """Return the issuer for display, without identity numbers; ``?`` if it cannot be read."""
+    try:
+        return hide_identity_numbers(signed.issuer.rfc4514_string())
     except ValueError:
         return "?"
 
@@ -228,8 +235,9 @@ def read_each(
 
 def _is_authority(certificate: x509.Certificate) -> bool:
     try:
-        return certificate.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
-    except (x509.ExtensionNotFound, x509.DuplicateExtension, ValueError):
+        extensions = read_extensions(certificate, required=()).readable
+        return extensions.get_extension_for_class(x509.BasicConstraints).value.ca
+    except (x509.ExtensionNotFound, ValueError):
         return False
 
 

@@ -11,7 +11,7 @@ from cryptography import x509
 from cryptography.x509.oid import NameOID
 
 from axis.trust.links import Link
-from axis.trust.names import is_within, normal
+from axis.trust.names import hide_identity_numbers, is_within, normal
 
 
 class NameConstraintState:
@@ -33,6 +33,8 @@ class NameConstraintState:
         """Return why a certificate's names violate the constraints, or None."""
         if not self._permitted and not self._excluded:
             return None
+        if link.has_malformed_names:
+            return "its alternative names are malformed, so name constraints cannot be checked"
         try:
             for kind, value in _names(link):
                 if any(_matches(kind, value, excluded) for excluded in self._excluded):
@@ -123,4 +125,6 @@ _CHECKS: Final[Mapping[type, Callable[[Any, Any], bool]]] = {
 
 
 def _shown(value: object) -> str:
-    return value.rfc4514_string() if isinstance(value, x509.Name) else str(value)
+    return hide_identity_numbers(
+        value.rfc4514_string() if isinstance(value, x509.Name) else str(value)
+    )

@@ -13,11 +13,13 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509 import ocsp
-from cryptography.x509.oid import ExtendedKeyUsageOID, ExtensionOID
+from cryptography.x509.oid import AuthorityInformationAccessOID, ExtendedKeyUsageOID, ExtensionOID
 
 from axis.trust.algorithms import PublicKey, is_strong
 from axis.trust.certificates import subject_of
+from axis.trust.der import SEQUENCE, read_children, read_oid, split_elements
 from axis.trust.errors import NoPathError
+from axis.trust.extensions import MalformedExtensionError, read_extensions
 from axis.trust.names import NormalName, normal
 
 #: What an authority signs.
@@ -42,6 +44,10 @@ _PROCESSED: Final = frozenset(
         ExtensionOID.FRESHEST_CRL,
     }
 )
+
+#: Extensions that must be well-formed even if they are not critical. Alternative names are needed
+#: only under name constraints, which check :attr:`Link.has_malformed_names`.
+_REQUIRED: Final = _PROCESSED - {ExtensionOID.SUBJECT_ALTERNATIVE_NAME, ExtensionOID.FRESHEST_CRL}
 
 #: An extended key usage must name one of these, or be absent.
 _FOR_DOCUMENTS: Final = frozenset(
@@ -79,6 +85,8 @@ class Link:
     authority_key_id: bytes | None
     crl_points: tuple[x509.DistributionPoint, ...]
     unprocessed: tuple[str, ...]  #: unsupported critical extensions
+    has_malformed_names: bool = False  #: its subjectAltName cannot be read
+    ocsp_urls: tuple[str, ...] = ()  #: the responders that it names; never contacted on its word
 
     @property
     def is_self_issued(self) -> bool:
@@ -114,16 +122,24 @@ def link_of(certificate: x509.Certificate) -> Link:
     """
     try:
         return _read(certificate)
-    except (
-        *(ValueError, TypeError, UnsupportedAlgorithm),
-        *(x509.InvalidVersion, x509.DuplicateExtension),
-    ) as error:
-        reason = f"it cannot be read: {str(error).splitlines()[0] if str(error) else 'malformed'}"
+    except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion) as error:
+        is_explained = isinstance(error, MalformedExtensionError)
+        reason = str(error) if is_explained else "one of its names, dates or policies is malformed"
         raise NoPathError(subject=subject_of(certificate), reason=reason) from error
 
 
-def is_signed_by(signed: Signed, key: PublicKey | None) -> bool:
-    """Return whether the key signed this, with SHA-256 or stronger."""
+def has_weak_hash(signed: Signed) -> bool:
+    """Return whether a signature uses a hash function that is weaker than SHA-256, or unknown."""
+    try:
+        hash_of = signed.signature_hash_algorithm
+    except UnsupportedAlgorithm:
+        return True
+    return hash_of is not None and not isinstance(hash_of, _STRONG_HASHES)
+
+
+def is_signed_by(signed: Signed, key: PublicKey | None, *, allow_sha1: bool = False) -> bool:
+    """Return whether the key signed this, with SHA-256 or stronger, or with RSA and SHA-1."""
+    rsa_hashes = (*_STRONG_HASHES, hashes.SHA1) if allow_sha1 else _STRONG_HASHES
     try:
         if isinstance(signed, x509.Certificate):
             data = signed.tbs_certificate_bytes
@@ -133,7 +149,7 @@ def is_signed_by(signed: Signed, key: PublicKey | None) -> bool:
             data = signed.tbs_response_bytes
         hash_of = signed.signature_hash_algorithm
         match key:
-            case rsa.RSAPublicKey() if isinstance(hash_of, _STRONG_HASHES):
+            case rsa.RSAPublicKey() if isinstance(hash_of, rsa_hashes):
                 scheme = _padding(signed)
                 key.verify(signed.signature, data, scheme, hash_of)
             case ec.EllipticCurvePublicKey() if isinstance(hash_of, _STRONG_HASHES):
@@ -155,7 +171,8 @@ def _padding(signed: Signed) -> padding.AsymmetricPadding:
 
 
 def _read(certificate: x509.Certificate) -> Link:
-    extensions = certificate.extensions
+    parsed = read_extensions(certificate, _REQUIRED)
+    extensions = parsed.readable
     by_type = {type(extension.value): extension.value for extension in extensions}
     unknown = {
         extension.value.oid.dotted_string: extension.value.value
@@ -173,6 +190,9 @@ def _read(certificate: x509.Certificate) -> Link:
     key_id = cast("x509.SubjectKeyIdentifier | None", by_type.get(x509.SubjectKeyIdentifier))
     issued_by = cast("x509.AuthorityKeyIdentifier | None", by_type.get(x509.AuthorityKeyIdentifier))
     points = cast("x509.CRLDistributionPoints | None", by_type.get(x509.CRLDistributionPoints))
+    access = cast(
+        "x509.AuthorityInformationAccess | None", by_type.get(x509.AuthorityInformationAccess)
+    )
     mapped = unknown.get(ExtensionOID.POLICY_MAPPINGS.dotted_string)
     _ = certificate.not_valid_before_utc, certificate.not_valid_after_utc
     return Link(
@@ -200,6 +220,12 @@ def _read(certificate: x509.Certificate) -> Link:
             for extension in extensions
             if extension.critical and extension.oid not in _PROCESSED
         ),
+        has_malformed_names=ExtensionOID.SUBJECT_ALTERNATIVE_NAME in parsed.skipped,
+        ocsp_urls=tuple(
+            str(description.access_location.value)
+            for description in access or ()
+            if description.access_method == AuthorityInformationAccessOID.OCSP
+        ),
     )
 
 
@@ -213,59 +239,13 @@ def _key(certificate: x509.Certificate) -> PublicKey | None:
 
 def _mappings(der: bytes) -> tuple[tuple[str, str], ...]:
     """Read PolicyMappings: SEQUENCE OF SEQUENCE { OID, OID } (RFC 5280 §4.2.1.5)."""
+    outer = split_elements(der)
+    if len(outer) != 1 or outer[0][0] != SEQUENCE:
+        raise ValueError("not one sequence")
     pairs = []
-    for pair in _sequence(der):
-        first, second = (_oid(item) for item in _items(pair))
+    for pair in read_children(outer[0]):
+        first, second = map(read_oid, read_children(pair))
         pairs.append((first, second))
     if not pairs:
         raise ValueError("no policy mappings")
     return tuple(pairs)
-
-
-def _sequence(der: bytes) -> list[bytes]:
-    items = _items(der)
-    if len(items) != 1 or items[0][:1] != b"\x30":
-        raise ValueError("not one sequence")
-    return [_content(item) for item in _items(_content(items[0]))]
-
-
-def _items(data: bytes) -> list[bytes]:
-    items = []
-    while data:
-        size, start = _length(data)
-        if start + size > len(data):
-            raise ValueError("truncated")
-        items.append(data[: start + size])
-        data = data[start + size :]
-    return items
-
-
-def _content(item: bytes) -> bytes:
-    return item[_length(item)[1] :]
-
-
-def _length(data: bytes) -> tuple[int, int]:
-    if len(data) < 2:
-        raise ValueError("truncated")
-    if data[1] < 0x80:
-        return data[1], 2
-    count = data[1] & 0x7F
-    if not 1 <= count <= 2 or len(data) < 2 + count:
-        raise ValueError("length")
-    return int.from_bytes(data[2 : 2 + count], "big"), 2 + count
-
-
-def _oid(item: bytes) -> str:
-    if item[:1] != b"\x06":
-        raise ValueError("not an object identifier")
-    numbers: list[int] = []
-    value = 0
-    for byte in _content(item):
-        value = value << 7 | byte & 0x7F
-        if byte < 0x80:
-            numbers.append(value)
-            value = 0
-    if not numbers:
-        raise ValueError("empty object identifier")
-    top = min(numbers[0] // 40, 2)
-    return ".".join(map(str, [top, numbers[0] - 40 * top, *numbers[1:]]))

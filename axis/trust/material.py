@@ -25,16 +25,28 @@ _SUFFIXES: Final = {".pem", ".crt", ".cer", ".der", ".p7b", ".p7c"}
 _OCSP_SUFFIXES: Final = {".ors", ".ocsp"}
 _CRL_SUFFIXES: Final = {".crl", ".pem", ".der"}
 
+#: SHA-256 of the Government's first-generation (G1) root and of its issuing authority for state
+#: offices. Both expire in March 2030. :mod:`axis.trust.authorities` says what a pin allows.
+G1_FINGERPRINTS: Final = frozenset(
+    {
+        bytes.fromhex("f7bc89054cec7f12730d7b8cd3eb7955b163835087e5eb873edfb584763b3f90"),
+        bytes.fromhex("75e969c07ba35c29c72bbc1bfb880f20f3891a619b00b77eb02ca6160736a1fe"),
+    }
+)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Material:
     """Anchors, intermediates, CRLs and OCSP responses; they are verified during path validation."""
 
     anchors: tuple[x509.Certificate, ...] = ()
-    intermediates: tuple[x509.Certificate, ...] = ()
+    intermediates: tuple[x509.Certificate, ...] = ()  #: installed by the operator
+    #: untrusted intermediates that came with a document; SHA-1 is never accepted on them
+    carried: tuple[x509.Certificate, ...] = ()
     crls: tuple[x509.CertificateRevocationList, ...] = ()
     answers: tuple[OcspAnswer, ...] = ()
     source: str = "–"  #: the source, for people
+    legacy_pins: frozenset[bytes] = G1_FINGERPRINTS  #: authorities that may sign with SHA-1
 
 
 def read_crl(data: bytes, *, source: str) -> x509.CertificateRevocationList:

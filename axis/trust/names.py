@@ -1,15 +1,51 @@
-"""Compare distinguished names by RFC 5280 §7.1: case, white space and string type do not matter."""
+"""Compare distinguished names, and prepare them for display.
+
+By RFC 5280 §7.1, case, white space and string type do not matter in a comparison.
+"""
 
 from __future__ import annotations
 
+import re
 import unicodedata
 from functools import lru_cache
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from cryptography import x509
 
 #: The relative names from the root down, each as a set of (type, normalized value).
 NormalName: TypeAlias = tuple[frozenset[tuple[str, str | bytes]], ...]
+
+_HIDDEN: Final = "***"
+#: An organization's tax code has 10 or 13 digits. A citizen's number has 9 or 12, even when it is
+#: used as a tax code.
+_TAX_CODE: Final = r"(?P<kept>\b(?:MST|MNS|TIN)[ :=-]*(?:\d{10}(?:-?\d{3})?|\d{7})(?!\d))"
+_DOCUMENT: Final = r"(?:CMND|CMTND|CMT|CCCD|CC|HC|ĐDCN|Hộ chiếu|Passport|(?:IDC|PAS|PNO)[A-Z]{2})"
+#: In any attribute: a number after the name of an identity document, or nine or more digits.
+_IDENTITY_NUMBER: Final = re.compile(
+    rf"{_TAX_CODE}|(?P<label>\b{_DOCUMENT}[ :=.-]*)[A-Z]{{0,2}}\d(?:[ .-]?\d){{5,}}"
+    r"|\d{9,}|(?<![\d.])\d{3}(?:[ .-]\d{3}){2,3}(?![\d.])",
+    re.IGNORECASE,
+)
+#: UID, serialNumber and uniqueIdentifier exist to identify the holder, so any long number counts.
+_IDENTIFYING_ATTRIBUTE: Final = re.compile(
+    r"((?:^|[,+])(?:UID|2\.5\.4\.45|2\.5\.4\.5)=)((?:\\.|[^,+\\])*)"
+)
+_LONG_NUMBER: Final = re.compile(rf"{_TAX_CODE}|(?P<label>)[A-Z]{{0,2}}\d(?:[ .-]?\d){{5,}}")
+
+
+def hide_identity_numbers(name: str) -> str:
+    """Return a distinguished name (RFC 4514) or a part of one without citizens' identity numbers.
+
+    Each number is replaced by ``***``. The tax code of an organization is kept.
+    """
+
+    def hide(found: re.Match[str]) -> str:
+        return found["kept"] or (found["label"] or "") + _HIDDEN
+
+    name = _IDENTITY_NUMBER.sub(hide, name)
+    return _IDENTIFYING_ATTRIBUTE.sub(
+        lambda found: found[1] + _LONG_NUMBER.sub(hide, found[2]), name
+    )
 
 
 @lru_cache(maxsize=8192)

@@ -19,6 +19,7 @@ from cryptography.x509 import ocsp
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from axis.errors import AxisError
+from axis.trust.der import read_children, read_content
 from axis.trust.errors import CertificateRevokedError, NoPathError
 from axis.trust.links import Link, is_signed_by, link_of
 
@@ -69,8 +70,12 @@ class OcspAnswers:
         for answer in answers:
             self._by_serial.setdefault(answer.single.serial_number, []).append(answer)
 
-    def check(self, link: Link, issuer: Link, at: datetime) -> GoodUntil | None:
+    def check(
+        self, link: Link, issuer: Link, at: datetime, *, allow_sha1: bool = False
+    ) -> GoodUntil | None:
         """Return the newest response that a certificate is good at an instant, or None.
+
+        ``allow_sha1`` is for legacy authorities and their delegated responders.
 
         Raises:
             CertificateRevokedError: an authentic response states that it was revoked by then.
@@ -81,7 +86,9 @@ class OcspAnswers:
             since, until = single.this_update_utc, single.next_update_utc
             if until is None or not since <= at <= until:
                 continue
-            if not _is_about(single, issuer) or not _is_authentic(answer.response, issuer, at):
+            if not _is_about(single, issuer):
+                continue
+            if not _is_authentic(answer.response, issuer, at, allow_sha1=allow_sha1):
                 continue
             if single.certificate_status is ocsp.OCSPCertStatus.REVOKED:
                 revoked = single.revocation_time_utc
@@ -113,9 +120,11 @@ def _is_about(single: ocsp.OCSPSingleResponse, issuer: Link) -> bool:
     )
 
 
-def _is_authentic(response: ocsp.OCSPResponse, issuer: Link, at: datetime) -> bool:
+def _is_authentic(
+    response: ocsp.OCSPResponse, issuer: Link, at: datetime, *, allow_sha1: bool
+) -> bool:
     """Return whether the issuer or its delegated responder signed (RFC 6960 §4.2.2.2)."""
-    if is_signed_by(response, issuer.key):
+    if is_signed_by(response, issuer.key, allow_sha1=allow_sha1):
         return True
     for certificate in response.certificates:
         try:
@@ -124,12 +133,14 @@ def _is_authentic(response: ocsp.OCSPResponse, issuer: Link, at: datetime) -> bo
             continue
         if (
             responder.issuer == issuer.subject
-            and is_signed_by(certificate, issuer.key)
+            and is_signed_by(
+                certificate, issuer.key, allow_sha1=allow_sha1 and not responder.is_authority
+            )
             and responder.extended_usage is not None
             and ExtendedKeyUsageOID.OCSP_SIGNING.dotted_string in responder.extended_usage
             and not responder.unprocessed
             and certificate.not_valid_before_utc <= at <= certificate.not_valid_after_utc
-            and is_signed_by(response, responder.key)
+            and is_signed_by(response, responder.key, allow_sha1=allow_sha1)
         ):
             return True
     return False
@@ -143,16 +154,4 @@ def _hash(kind: hashes.HashAlgorithm, data: bytes) -> bytes:
 
 def _key_bits(spki: bytes) -> bytes:
     """Return the bits of the key in a SubjectPublicKeyInfo: its last element, a BIT STRING."""
-    at = _header(spki, 0)
-    at = at + _length(spki, at) + (_header(spki, at) - at)
-    return spki[_header(spki, at) + 1 :]
-
-
-def _header(data: bytes, at: int) -> int:
-    """Return the offset of the content of the DER element at ``at``."""
-    return at + 2 if data[at + 1] < 0x80 else at + 2 + (data[at + 1] & 0x7F)
-
-
-def _length(data: bytes, at: int) -> int:
-    first = data[at + 1]
-    return first if first < 0x80 else int.from_bytes(data[at + 2 : at + 2 + (first & 0x7F)], "big")
+    return read_content(read_children(spki)[-1])[1:]

@@ -17,12 +17,12 @@ from typing import Final
 from cryptography import x509
 
 from axis.errors import AxisError, Fault
+from axis.trust.authorities import AuthorityIndex
 from axis.trust.certificates import Certificate, subject_of
 from axis.trust.constraints import NameConstraintState
 from axis.trust.errors import NoPathError
-from axis.trust.links import Link, is_signed_by, link_of
+from axis.trust.links import Link, link_of
 from axis.trust.material import Material
-from axis.trust.names import NormalName
 from axis.trust.policies import PathRules, PolicyState, PolicyTreeTooLargeError
 from axis.trust.revocation import Revocation
 
@@ -38,12 +38,14 @@ class ValidPath:
     since: datetime
     until: datetime
     sources: tuple[str, ...] = ()  #: SHA-256 of the CRLs and OCSP responses that were used
+    weak: bool = False  #: it includes a legacy authority, which relies on SHA-1
 
 
 @dataclass(slots=True)
 class _Search:
     attempts: int = 0
     refusal: AxisError | None = None
+    dead_end: Link | None = None  #: the first certificate for which no issuer was found
     path: list[Link] = field(default_factory=list)
 
     def note(self, error: AxisError) -> None:
@@ -60,10 +62,7 @@ class PathJudge:
     def __init__(self, material: Material, rules: PathRules | None = None) -> None:
         self.material = material
         self.rules = rules or PathRules()
-        self._anchors = _readable(material.anchors)
-        self._by_subject: dict[NormalName, list[Link]] = {}
-        for link in _readable(material.intermediates):
-            self._by_subject.setdefault(link.subject, []).append(link)
+        self.authorities = AuthorityIndex(material)
         self._revocation = Revocation(material, self)
         self._known: dict[bytes, ValidPath] = {}
         self._lock = threading.Lock()
@@ -105,8 +104,8 @@ class PathJudge:
             AxisError: cannot tell now (fault OUTAGE).
             AxisError: why no path is valid (fault INPUT).
         """
-        anchors = self._anchors if anchor is None else [anchor]
-        if not anchors:
+        anchors = self.authorities.anchors if anchor is None else [anchor]
+        if not anchors and not self.material.anchors:
             raise AxisError("certificate.no-anchors", source=self.material.source)
         search = _Search(path=[link])
         for root, links in self._paths(search, anchors):
@@ -116,8 +115,9 @@ class PathJudge:
                 search.note(error)
         if search.refusal is not None:
             raise search.refusal
-        reason = "no issuer of it is known"
-        raise NoPathError(problem="certificate.no-issuer", subject=link.name, reason=reason)
+        if search.dead_end is not None:
+            raise self.authorities.explain_missing_issuer(search.dead_end)
+        raise NoPathError(subject=link.name, reason="its issuers form a loop or too long a chain")
 
     def _paths(self, search: _Search, anchors: Sequence[Link]) -> Iterator[tuple[Link, list[Link]]]:
         """Yield (anchor, path) for all paths whose names and signatures match."""
@@ -126,25 +126,25 @@ class PathJudge:
         if search.attempts > ATTEMPTS:
             return
         for anchor in anchors:
-            if anchor.subject == last.issuer and is_signed_by(last.certificate, anchor.key):
+            if anchor.subject == last.issuer and self.authorities.has_issued(anchor, last):
                 yield anchor, search.path[::-1]
         if len(search.path) >= DEPTH:
             return
         known = {link.fingerprint for link in search.path}
         candidates = [
             candidate
-            for candidate in self._by_subject.get(last.issuer, ())
+            for candidate in self.authorities.list_intermediates(last.issuer)
             if candidate.fingerprint not in known
         ]
         # Issuers with the matching key id come first; the others may still be right.
         candidates.sort(key=lambda candidate: candidate.key_id != last.authority_key_id)
         for candidate in candidates:
-            if is_signed_by(last.certificate, candidate.key):
+            if self.authorities.has_issued(candidate, last):
                 search.path.append(candidate)
                 yield from self._paths(search, anchors)
                 search.path.pop()
-            elif candidate.key is None:
-                search.note(AxisError("certificate.weak-key", got=f"that of {candidate.name}"))
+        if search.dead_end is None and search.attempts <= ATTEMPTS:
+            search.dead_end = last
 
     def _validate(
         self,
@@ -191,12 +191,16 @@ class PathJudge:
         since = max(link.certificate.not_valid_before_utc for link in path)
         until = min(link.certificate.not_valid_after_utc for link in path)
         sources: list[str] = []
-        for issuer, link in zip(path, links, strict=False):
+        for issuer, link in zip(path, links if rules.check_revocation else (), strict=False):
             answer = self._revocation.check(link, issuer, anchor, at, busy)
             since, until = max(since, answer.since), min(until, answer.until)
             sources += answer.sources
         return ValidPath(
-            links=path, since=since, until=until, sources=tuple(dict.fromkeys(sources))
+            links=path,
+            since=since,
+            until=until,
+            sources=tuple(dict.fromkeys(sources)),
+            weak=any(map(self.authorities.is_legacy, path)),
         )
 
 
@@ -280,14 +284,3 @@ def _usage(link: Link) -> str:
     if link.extended_usage is not None and (link.usage is None or link.usage.digital_signature):
         return "its extended key usage names other purposes"
     return "its key usage has neither digitalSignature nor nonRepudiation"
-
-
-def _readable(certificates: Sequence[x509.Certificate]) -> list[Link]:
-    """Parse certificates, skipping those that cannot be read."""
-    links = []
-    for certificate in certificates:
-        try:
-            links.append(link_of(certificate))
-        except NoPathError:
-            continue
-    return links

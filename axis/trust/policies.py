@@ -21,6 +21,7 @@ class PathRules:
     any_policy_inhibited: bool = False
     mapping_inhibited: bool = False
     for_documents: bool = True  #: the end-entity certificate must be allowed to sign documents
+    check_revocation: bool = True  #: if False, a revoked certificate has a valid path too
 
 
 class PolicyTreeTooLargeError(ValueError):

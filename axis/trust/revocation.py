@@ -22,7 +22,8 @@ from cryptography.x509.oid import CRLEntryExtensionOID, ExtensionOID
 
 from axis.errors import AxisError
 from axis.trust.errors import CertificateRevokedError
-from axis.trust.links import Link, is_signed_by, link_of
+from axis.trust.extensions import read_extensions
+from axis.trust.links import Link
 from axis.trust.material import Material
 from axis.trust.names import NormalName, normal, normal_relative
 from axis.trust.ocsp import OcspAnswers
@@ -87,19 +88,13 @@ class Revocation:
 
     def __init__(self, material: Material, paths: PathJudge) -> None:
         self._paths = paths
+        self._authorities = paths.authorities
         self._lists: dict[NormalName, list[_List]] = {}
         for crl in material.crls:
             read = _read(crl)
             if read is not None:
                 self._lists.setdefault(read.issuer, []).append(read)
         self._answers = OcspAnswers(material.answers)
-        self._signers: dict[NormalName, list[Link]] = {}
-        for certificate in (*material.intermediates, *material.anchors):
-            try:
-                link = link_of(certificate)
-            except AxisError:
-                continue
-            self._signers.setdefault(link.subject, []).append(link)
 
     def check(
         self, link: Link, issuer: Link, anchor: Link, at: datetime, busy: frozenset[bytes]
@@ -111,7 +106,7 @@ class Revocation:
             AxisError: ``certificate.revocation-unknown``: no available OCSP response or CRL gives
                 the status.
         """
-        good = self._answers.check(link, issuer, at)
+        good = self._answers.check(link, issuer, at, allow_sha1=self._authorities.is_legacy(issuer))
         state = _State()
         if link.fingerprint not in busy and len(busy) < _DEPTH:
             for point in (*link.crl_points, None):
@@ -222,14 +217,10 @@ class Revocation:
         busy: frozenset[bytes],
     ) -> bool:
         """Return whether an authority under the same anchor signed the CRL (§6.3.3 f–g)."""
-        if (
-            issuer.subject == crl.issuer
-            and issuer.may_sign_crls
-            and is_signed_by(crl.crl, issuer.key)
-        ):
+        if issuer.subject == crl.issuer and self._authorities.has_signed_crl(issuer, crl.crl):
             return True
-        for signer in self._signers.get(crl.issuer, ()):
-            if not signer.may_sign_crls or not is_signed_by(crl.crl, signer.key):
+        for signer in self._authorities.list_named(crl.issuer):
+            if not self._authorities.has_signed_crl(signer, crl.crl):
                 continue
             if signer.fingerprint == anchor.fingerprint:
                 return True
@@ -351,7 +342,8 @@ def _read_der(der: bytes) -> _List | None:
     """
     crl = x509.load_der_x509_crl(der)
     try:
-        extensions = {extension.oid: extension for extension in crl.extensions}
+        readable = read_extensions(crl, _PROCESSED).readable
+        extensions = {extension.oid: extension for extension in readable}
         if any(e.critical and oid not in _PROCESSED for oid, e in extensions.items()):
             return None
         next_update = crl.next_update_utc

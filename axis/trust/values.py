@@ -20,6 +20,7 @@ class Weakness(StrEnum):
 
     SHA1 = "legacy-sha1"
     UNSIGNED = "legacy-unsigned"
+    AUTHORITY = "legacy-authority"  #: the certificate is from a G1 authority, which relies on SHA-1
 
 
 class SignedAttachment(msgspec.Struct, frozen=True, kw_only=True, gc=False):

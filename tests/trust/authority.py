@@ -8,9 +8,11 @@ from typing import NamedTuple
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
+from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
+from axis.trust.der import SEQUENCE, encode_element, read_children
 from axis.trust.keys import PrivateKey
 
 
@@ -19,6 +21,28 @@ class Made(NamedTuple):
 
     certificate: x509.Certificate
     key: PrivateKey
+
+
+def malformed(oid: x509.ObjectIdentifier) -> x509.UnrecognizedExtension:
+    """Return an extension that is an empty sequence, like the issuerAltName of G1 certificates."""
+    return x509.UnrecognizedExtension(oid, b"\x30\x00")
+
+
+def resign_with_sha1(der: bytes, signer: Made) -> bytes:
+    """Sign a certificate, CRL or basic OCSP response again with SHA-1; cryptography will not."""
+    assert isinstance(signer.key, rsa.RSAPrivateKey)
+    pkcs1 = bytes.fromhex("2a864886f70d0101")
+    body, algorithm, _, *rest = read_children(der)
+    weak = algorithm.replace(pkcs1 + b"\x0b", pkcs1 + b"\x05")
+    body = body.replace(algorithm, weak)
+    signature = signer.key.sign(body, padding.PKCS1v15(), hashes.SHA1())
+    return encode_element(SEQUENCE, body, weak, encode_element(0x03, b"\x00", signature), *rest)
+
+
+def with_sha1(made: Made, issuer: Made) -> Made:
+    """Return the same certificate, signed with SHA-1."""
+    der = resign_with_sha1(made.certificate.public_bytes(Encoding.DER), issuer)
+    return Made(x509.load_der_x509_certificate(der), made.key)
 
 
 def name(text: str) -> x509.Name:
@@ -43,7 +67,7 @@ def usage(*names: str) -> x509.KeyUsage:
 
 
 def make(
-    subject: str,
+    subject: str | x509.Name,
     *,
     now: datetime,
     issuer: Made | None = None,
@@ -56,16 +80,18 @@ def make(
     key_usage: x509.KeyUsage | None = None,
     basic: bool = True,
     digest: hashes.HashAlgorithm | None = None,
+    serial: int | None = None,
 ) -> Made:
     """Return a certificate; without an issuer it is self-signed."""
     subject_key = key or ec.generate_private_key(ec.SECP256R1())
+    named = name(subject) if isinstance(subject, str) else subject
     signing = issuer.key if issuer else subject_key
     builder = (
         x509.CertificateBuilder()
-        .subject_name(name(subject))
-        .issuer_name(issuer.certificate.subject if issuer else name(subject))
+        .subject_name(named)
+        .issuer_name(issuer.certificate.subject if issuer else named)
         .public_key(subject_key.public_key())
-        .serial_number(x509.random_serial_number())
+        .serial_number(serial or x509.random_serial_number())
         .not_valid_before(now + since)
         .not_valid_after(now + until)
     )

@@ -33,6 +33,7 @@ from axis.envelope.values import DocumentEnvelope, Envelope, OrganId, StatusEnve
 from axis.errors import AxisError
 from axis.trust.errors import NotForOfficeError
 from axis.trust.examine.inspect import Inspection
+from axis.trust.path import ValidPath
 from axis.trust.registry import Registry
 from axis.trust.values import VerifiedSignature, Weakness
 
@@ -131,7 +132,7 @@ def admit(
     # 3. The sender: system, certificate and From must belong to the same office.
     #    A merged office may sign under its old code during the grace period. Whoever receives its
     #    documents may always report on them under the code that is written in them.
-    sender_office, lists = _sender(
+    sender_office, path = _sender(
         envelope.sender.organ_id,
         signature,
         system_id=system_id,
@@ -178,12 +179,12 @@ def admit(
         envelope=envelope,
         from_peer=from_peer,
         sender_office=sender_office,
-        lists=lists,
+        lists=path.sources if path else (),
         parts=came_apart,
         lane=_lane(envelope),
         routes=routes,
         certificate=signature.certificate_sha256 or None,
-        weak=signature.weak,
+        weak=signature.weak or (Weakness.AUTHORITY if path and path.weak else None),
         added=added,
     )
 
@@ -198,8 +199,8 @@ def _sender(
     grace: timedelta,
     now: datetime,
     successor: str | None,
-) -> tuple[str, tuple[str, ...]]:
-    """Return the sending office, and the revocation data used to check its certificate (R3).
+) -> tuple[str, ValidPath | None]:
+    """Return the sending office, and the valid path of its certificate if it signed (R3).
 
     ``successor`` may sign too, and is the sending office where the system acts for it.
     """
@@ -222,7 +223,7 @@ def _sender(
     if successor not in acting:
         successor = None
     if signature.weak is Weakness.UNSIGNED:  # an unsigned package names no certificate
-        return successor or acting[0], ()
+        return successor or acting[0], None
     refusal: NotForOfficeError | None = None
     for office_id in acting:
         try:
@@ -230,7 +231,7 @@ def _sender(
         except NotForOfficeError as error:
             refusal = refusal or error
             continue
-        return successor or office_id, path.sources
+        return successor or office_id, path
     assert refusal is not None  # noqa: S101  every office was refused, and there is at least one
     raise refusal
 

@@ -102,10 +102,11 @@ def sections(
     ]
 
 
-#: What is weak about signatures that a policy let pass.
+#: What is weak about signatures that were accepted.
 _WEAK: Final[Mapping[str, tuple[str, str]]] = {
     Weakness.SHA1: ("chữ ký dùng SHA-1", "signed with SHA-1"),
     Weakness.UNSIGNED: ("không ký", "not signed"),
+    Weakness.AUTHORITY: ("chứng thư số thế hệ thứ nhất (G1)", "first-generation (G1) certificate"),
 }
 
 

@@ -21,6 +21,7 @@ from axis.ledger.receipt import VerifiedReceipt, verify_receipt
 from axis.ledger.timestamp import verify_token
 from axis.services.evidence.container import MANIFEST, SIGNATURES, read_container
 from axis.services.evidence.xades import DS
+from axis.trust.certificates import subject_of
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -99,7 +100,7 @@ def verify_evidence(
     }
     return Evidence(
         seal_sha256=fingerprint,
-        seal_subject=certificate.subject.rfc4514_string(),
+        seal_subject=subject_of(certificate),
         receipts=receipts,
         packages=packages,
         stamped=stamped,

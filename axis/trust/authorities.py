@@ -1,0 +1,114 @@
+"""Index the certification authorities of the trust material, and decide where SHA-1 is accepted.
+
+SHA-1 is forbidden, except for signatures of *legacy authorities*: the Government's first generation
+(G1). An authority is a legacy authority only if the operator has installed it, and either its
+fingerprint is pinned or an installed, pinned root has issued it. It may use SHA-1 on end-entity
+certificates, on installed authorities and on revocation data. A SHA-1 certificate of an authority
+that only came with a document is never accepted, because a hash collision could have forged it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+
+from cryptography import x509
+
+from axis.errors import AxisError
+from axis.trust.certificates import issuer_of
+from axis.trust.errors import NoPathError
+from axis.trust.links import Link, has_weak_hash, is_signed_by, link_of
+from axis.trust.material import Material
+from axis.trust.names import NormalName, normal
+
+
+class AuthorityIndex:
+    """The anchors and intermediates of one :class:`~axis.trust.material.Material`, by subject."""
+
+    def __init__(self, material: Material) -> None:
+        self._unreadable: dict[NormalName, NoPathError] = {}
+        self.anchors = self._read_links(material.anchors)
+        installed = [*self._read_links(material.intermediates), *self.anchors]
+        self._installed = frozenset(link.fingerprint for link in installed)
+        self._legacy = _find_legacy(installed, material.legacy_pins)
+        between = self._read_links(dict.fromkeys((*material.intermediates, *material.carried)))
+        self._intermediates: dict[NormalName, list[Link]] = {}
+        for link in between:
+            self._intermediates.setdefault(link.subject, []).append(link)
+
+    def list_intermediates(self, subject: NormalName) -> Sequence[Link]:
+        """Return the installed and the carried intermediates that have this subject."""
+        return self._intermediates.get(subject, ())
+
+    def list_named(self, subject: NormalName) -> list[Link]:
+        """Return the intermediates and the anchors that have this subject."""
+        anchors = [anchor for anchor in self.anchors if anchor.subject == subject]
+        return [*self.list_intermediates(subject), *anchors]
+
+    def is_legacy(self, link: Link) -> bool:
+        """Return whether a certificate is that of a legacy authority."""
+        return link.fingerprint in self._legacy
+
+    def has_issued(self, issuer: Link, link: Link) -> bool:
+        """Return whether an authority signed a certificate with a hash that is allowed for it."""
+        sha1 = self.is_legacy(issuer) and (
+            not link.is_authority or link.fingerprint in self._installed
+        )
+        return is_signed_by(link.certificate, issuer.key, allow_sha1=sha1)
+
+    def has_signed_crl(self, signer: Link, crl: x509.CertificateRevocationList) -> bool:
+        """Return whether a certificate may sign CRLs and signed this one."""
+        return signer.may_sign_crls and is_signed_by(
+            crl, signer.key, allow_sha1=self.is_legacy(signer)
+        )
+
+    def find_issuer(self, link: Link) -> Link | None:
+        """Return the authority that signed a certificate; its own path is not validated."""
+        named = self.list_named(link.issuer)
+        return next((issuer for issuer in named if self.has_issued(issuer, link)), None)
+
+    def explain_missing_issuer(self, link: Link) -> AxisError:
+        """Return the error that says why no authority continues the path from a certificate."""
+        issuer = issuer_of(link.certificate)
+        named = [] if link.is_self_issued else self.list_named(link.issuer)
+        weak = next((candidate for candidate in named if candidate.key is None), None)
+        if weak is not None:
+            return AxisError("certificate.weak-key", got=f"that of {weak.name}")
+        if link.issuer in self._unreadable:
+            problem = "certificate.issuer-unusable"
+            reason = str(self._unreadable[link.issuer].facts["reason"])
+        elif link.is_self_issued:
+            problem, reason = "certificate.root-not-trusted", "it is not a trust anchor"
+        elif not named:
+            problem, reason = "certificate.no-issuer", "no issuer of it is known"
+        elif has_weak_hash(link.certificate):
+            problem, reason = "certificate.weak-hash", "it is signed with a weak hash function"
+        else:
+            problem, reason = "certificate.other-issuer-key", "its issuer's key did not sign it"
+        return NoPathError(problem=problem, subject=link.name, issuer=issuer, reason=reason)
+
+    def _read_links(self, certificates: Iterable[x509.Certificate]) -> list[Link]:
+        """Parse certificates, and remember why the others cannot be parsed."""
+        links = []
+        for certificate in certificates:
+            try:
+                links.append(link_of(certificate))
+            except NoPathError as error:
+                with suppress(ValueError):
+                    self._unreadable[normal(certificate.subject)] = error
+        return links
+
+
+def _find_legacy(installed: Sequence[Link], pins: frozenset[bytes]) -> frozenset[bytes]:
+    """Return the fingerprints of the legacy authorities among the installed certificates."""
+    pinned = [link for link in installed if link.fingerprint in pins]
+    below = [
+        link
+        for root in pinned
+        if root.is_self_issued
+        for link in installed
+        if link.is_authority
+        and link.issuer == root.subject
+        and is_signed_by(link.certificate, root.key, allow_sha1=True)
+    ]
+    return frozenset(link.fingerprint for link in (*pinned, *below))
