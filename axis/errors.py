@@ -134,6 +134,17 @@ class AxisError(Exception):
         """This error as a value."""
         return Refusal(code=self.code, fault=self.fault, facts=self.facts, place=self.place)
 
+    def describe_cause(self) -> dict[str, Any]:
+        """Return facts with which another error quotes this one as ``{cause}`` and ``{next}``."""
+        refusal = self.refusal
+        return {
+            "cause_code": str(self.facts.get("problem") or self.code),
+            "cause_en": refusal.text("en"),
+            "cause_vi": refusal.text("vi"),
+            "next_en": refusal.hint("en"),
+            "next_vi": refusal.hint("vi"),
+        }
+
 
 #: The classes that have a code of their own.
 _CLASSES: Final[dict[str, type[AxisError]]] = {}
@@ -187,8 +198,8 @@ class _Spoken(dict[str, Fact]):
         return in_vietnam(value, self.lang) if key in _INSTANTS else value
 
     def __missing__(self, key: str) -> str:
-        """Return a dash for a fact that an older version did not record."""
-        return "–"
+        """Return the fact in this language, or a dash if an older version did not record it."""
+        return str(self.get(f"{key}_{self.lang}", "–"))
 
 
 #: Facts that the axis writes itself, never text of a document.

@@ -67,10 +67,10 @@ class TrustSettings(Section, frozen=True):
 
     anchors: str = "certs/anchors"  #: folder of certificates that paths may end in
     intermediates: str = "certs/intermediates"  #: folder of certificates between
-    crls: str = "certs/crls"  #: folder of CRLs, PEM or DER
+    crls: str = "certs/crls"  #: folder of CRLs and OCSP responses that are installed by hand
     crl_urls: tuple[str, ...] = ()  #: CRLs that the clock and ``axis cert fetch`` bring, no others
-    ocsp_urls: tuple[str, ...] = ()  #: responders that are asked about the registered certificates
-    fetch_every_s: float = 3600.0  #: how often the clock brings CRLs and OCSP answers that are due
+    ocsp_urls: tuple[str, ...] = ()  #: OCSP responders to query; no others are contacted
+    fetch_every_s: float = 3600.0  #: how often the clock fetches CRLs; longest OCSP retry delay
     authority: str = ""  #: own authority (``axis cert init-ca``), which renews agents' certificates
     second_opinion: bool = True  #: verify each signature by two independent implementations
 

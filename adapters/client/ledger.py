@@ -48,6 +48,11 @@ class LogKey:
         """The log's name without the year."""
         return _YEAR.sub("", self._key.name)
 
+    @property
+    def undated(self) -> VerifierKey:
+        """The key under the name without the year, which signs everything except checkpoints."""
+        return replace(self._key, name=self.name)
+
     def of(self, note: str) -> VerifierKey:
         """Return the key, under the name of the log that a checkpoint belongs to.
 

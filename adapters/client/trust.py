@@ -30,10 +30,13 @@ from axis.trust.certificates import read_all, read_der
 from axis.trust.examine.inspect import Inspection, inspect
 from axis.trust.material import Material, TrustFolder, load_material
 from axis.trust.path import check_validity, judge_of
+from axis.trust.policies import PathRules
 from axis.trust.values import VerifiedSignature, Weakness
 
 #: Limits of the client, independent of the axis's: no attachment exceeds the package size.
 TAKEN: Final = Limits(package_bytes=256 * 1024 * 1024)
+#: A package is verified for the time of its acceptance, which may precede every available response.
+_RULES: Final = PathRules(accept_later_responses=True)
 
 
 class Trust:
@@ -130,7 +133,7 @@ class Trust:
             return signature
         if self._material is None:
             raise AxisError("client.no-trust")
-        path = judge_of(self._material()).judge(certificate, at)
+        path = judge_of(self._material(), _RULES).judge(certificate, at)
         if path.weak and signature.weak is None:
             return replace(signature, weak=Weakness.AUTHORITY)
         return signature

@@ -19,6 +19,7 @@ from adapters.folder.run import Agent
 from adapters.folder.sending import unsent
 from adapters.folder.settings import load_agent_settings
 from adapters.folder.spool import OPEN_JOBS, Delivery, Job
+from adapters.folder.trust_refresh import refresh_own_trust
 from axis.errors import AxisError
 from axis.trust.material import load_material
 from axis.trust.path import judge_of
@@ -102,10 +103,18 @@ def _key(agent: Agent) -> Finding:
 def _trust(agent: Agent) -> Finding:
     folder = agent.places.home / agent.settings.trust
     agent.fetch_lists()
+    failure = None
+    try:
+        refresh_own_trust(agent.settings, agent.places)
+    except AxisError as error:
+        failure = error
     material = load_material(folder)
     # Check our own certificate as our receivers do: its path and fresh revocation lists.
     judge_of(material).judge(agent.signer.certificate, datetime.now(UTC))
     text = f"{len(material.anchors)} anchors, {len(material.crls)} lists"
+    if failure is not None:
+        reason, hint = words(failure, agent.settings.lang)
+        return Finding(check="trust", outcome="warning", text=f"{text}; {reason}", hint=hint)
     return Finding(check="trust", outcome="ok", text=text)
 
 

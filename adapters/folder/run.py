@@ -22,9 +22,9 @@ from adapters.folder.settings import (
     load_agent_settings,
     open_signer,
     read_text,
-    trust_of,
 )
 from adapters.folder.spool import Spool, SpoolMemory
+from adapters.folder.trust_refresh import RefreshingTrust, refresh_own_trust
 from adapters.folder.vxp_endpoint import listening_at
 from axis.errors import AxisError
 from axis.trust.fetch import fetch_lists
@@ -72,7 +72,7 @@ class Agent:
         return Client(
             settings.url,
             token=read_text(home, settings.token_file),
-            trust=trust_of(settings, home),
+            trust=RefreshingTrust(settings, self.places),
             log_key=read_text(home, settings.log_key),
             memory=SpoolMemory(spool),
             patience_s=patience_s,
@@ -168,6 +168,8 @@ class Agent:
                 self.renew_credentials()
                 with _logged("fetching revocation lists"):
                     self.fetch_lists()
+                with _logged("refreshing the trust folder"):
+                    refresh_own_trust(self.settings, self.places)
                 lists_at = time.monotonic()
             with _logged("receiving"), self.receiving() as receiver:
                 until = lists_at + self.settings.crl_every_s

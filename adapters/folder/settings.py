@@ -7,7 +7,6 @@ from typing import Final, Literal
 
 import msgspec
 
-from adapters.client.trust import Trust
 from axis.errors import AxisError
 from axis.formats import decoding
 from axis.formats.forms import as_saved, read_bytes, read_form
@@ -58,6 +57,7 @@ class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     key: str = "keys/office.key"  #: its private key (PEM); not used with ``pkcs11``
     pkcs11: TokenSettings | None = None  #: the key is in a token instead
     trust: str = "trust"  #: folder of trusted certificate authorities
+    trust_from_axis: bool = True  #: accept authorities and the office's other codes from the axis
     crl_urls: tuple[str, ...] = ()  #: revocation lists to fetch into it
     crl_every_s: float = 21600.0  #: how often they are fetched
     log_key: str = "trust/axis.vkey"  #: file with the line of ``axis ledger key``
@@ -126,17 +126,3 @@ def read_text(folder: Path, name: str) -> str:
     except (OSError, ValueError) as error:
         reason = (error.strerror if isinstance(error, OSError) else None) or str(error)
         raise AxisError("agent.settings", path=str(folder / name), reason=reason) from error
-
-
-def trust_of(settings: AgentSettings, folder: Path) -> Trust:
-    """Return the office's trust settings; read again each time, so that new revocation lists count.
-
-    Raises:
-        AxisError: ``certificate.unreadable``: a file in the folder holds no certificate.
-    """
-    return Trust(
-        anchors=folder / settings.trust,
-        offices=[settings.office, *settings.former],
-        groups=settings.groups,
-        weak=settings.weak,
-    )

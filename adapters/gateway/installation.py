@@ -52,6 +52,7 @@ from axis.services.mailbox.batch import (
 from axis.services.message_types.registry import cached_types
 from axis.services.opening import open_bodies, open_checked_database, open_sealer
 from axis.services.packages import Verdict, all_errors, load_verdicts
+from axis.services.trust_source import open_trust_source
 from axis.settings import Settings
 
 if TYPE_CHECKING:
@@ -104,6 +105,7 @@ class Installation:
         self.connection_checks = ConnectionChecks(engine)
         self.offices = Offices(engine)
         self.types = cached_types(engine)
+        self.trust = open_trust_source(engine, settings)
         self.verdicts = Verdicts(self._threaded(partial(load_verdicts, engine)))
         self.arrivals = Arrivals(
             self._threaded(partial(newest_waiting, engine)),

@@ -25,6 +25,7 @@ from adapters.rest import (
     receiving,
     sending_table,
     statistics,
+    trust,
     types,
     uploads,
 )
@@ -56,6 +57,7 @@ def all_operations(*, submitting: int = 1) -> tuple[Operation, ...]:
         *types.OPERATIONS,
         *statistics.OPERATIONS,
         *proofs.OPERATIONS,
+        *trust.OPERATIONS,
         *about.OPERATIONS,
     )
 

@@ -27,6 +27,7 @@ _GROUPS: Final = {
     "Receiving": "The mailbox of a system",
     "Directory": "Who can be addressed",
     "Ledger": "What proves what happened",
+    "Trust": "The authorities and the revocation data with which a receiver verifies packages",
     "About": "The API itself",
 }
 

@@ -27,7 +27,9 @@ from axis.commands.signing_key import password_of, password_options
 
 if TYPE_CHECKING:
     from axis.directory.snapshot import Directory
+    from axis.errors import Lang
     from axis.services.certificate_files import RegisteredFile
+    from axis.services.certificates import PathChecker
     from axis.trust.registry import RegisteredCertificate
 
 _COLUMNS = ("sha256", "subject", "offices", "state", "not_after", "issuer")
@@ -56,6 +58,7 @@ def register(
     The certificates of an office may overlap, so that a new one is in force before the old ends.
     A folder or a bundle is registered whole. For many offices, give a list (CSV or workbook) with
     the columns file and office. What cannot be registered is listed, and does not stop the others.
+    A certificate without a valid path is registered with a warning that names the cause.
 
     \b
     Examples:
@@ -70,6 +73,7 @@ def register(
         found = find_certificates(
             files, office=office, password=password_of(password, password_file)
         )
+    checker = _open_checker(session)
     refused = 0
     for each in register_certificates(
         session.engine,
@@ -82,26 +86,45 @@ def register(
             if len(found) == 1:
                 raise each.error
             refused += 1
-        _show_registered(each, session.lang, as_json=as_json)
+        _show_registered(each, checker, session.lang, as_json=as_json)
+    _show_file_problems(checker, session.lang)
     if len(found) != 1:
         say("{count} registered, {refused} not", count=len(found) - refused, refused=refused)
     if refused or not found:
         context.exit(1)
 
 
-def _show_registered(each: RegisteredFile, lang: str, *, as_json: bool) -> None:
+def _open_checker(session: Session) -> PathChecker:
+    from axis.services.certificates import PathChecker
+    from axis.services.trust_source import open_trust_source
+
+    return PathChecker(open_trust_source(session.engine, session.settings), now=datetime.now(UTC))
+
+
+def _show_file_problems(checker: PathChecker, lang: str) -> bool:
+    """Print every trust file that cannot be used; return whether one cannot be read at all."""
+    problems = checker.list_file_problems()
+    for problem in problems:
+        show_refusal(problem.refusal, lang)
+    return any(problem.code == "certificate.file-unreadable" for problem in problems)
+
+
+def _show_registered(
+    each: RegisteredFile, checker: PathChecker, lang: Lang, *, as_json: bool
+) -> None:
     """Print what became of a certificate."""
     certificate, office = each.found.certificate, each.found.office
     if each.error is not None:
         refusal = each.error.refusal
         if as_json:
-            text = refusal.text("vi" if lang == "vi" else "en")
+            text = refusal.text(lang)
             show_object({"file": each.found.file, "code": refusal.code, "text": text})
         else:
             say("{file}: not registered", file=each.found.file)
             show_refusal(refusal, lang)
         return
     assert not isinstance(certificate, Exception)  # noqa: S101  it was registered
+    status = checker.check_path(certificate.der)
     if as_json:
         show_object(
             {
@@ -109,6 +132,10 @@ def _show_registered(each: RegisteredFile, lang: str, *, as_json: bool) -> None:
                 "office": office,
                 "registered": each.is_new,
                 "bound": each.is_bound,
+                "path": status.verdict,
+                "weak": status.weak,
+                "path_code": status.error.code if status.error else None,
+                "reason": status.error.refusal.text(lang) if status.error else None,
             }
         )
         return
@@ -116,6 +143,11 @@ def _show_registered(each: RegisteredFile, lang: str, *, as_json: bool) -> None:
     if each.is_bound:
         what += ", " + translate("speaks for {office}").format(office=office)
     say(f"{certificate.sha256.hex()[:12]} {certificate.subject}: {what}")
+    if status.weak:
+        say("Its authority is of the first generation (G1), so its signatures are marked as weak.")
+    if status.error is not None:
+        say("Warning: packages that are signed with this certificate cannot be accepted now.")
+        show_refusal(status.error.refusal, lang)
 
 
 @click.command("list")
@@ -213,35 +245,38 @@ def revoke(
 def check(context: click.Context, session: Session, digest: str | None, as_json: bool) -> None:
     """Check certificates as at acceptance now: in force, path to an anchor, fresh revocation lists.
 
+    Every trust file that cannot be used is named on standard error.
+
     \b
     Examples:
       axis cert check
       axis cert check 3f2a91 --json
     """
-    from axis.errors import Fault
-    from axis.services.certificates import check_certificates
+    from axis.services.certificates import select_certificates
 
-    now = datetime.now(UTC)
+    now, checker = datetime.now(UTC), _open_checker(session)
     rows = []
-    faults = set()
-    for certificate, error in check_certificates(session.engine, session.settings, digest, now=now):
-        path = "valid"
-        if error is not None:
-            faults.add(error.fault)
-            path = "invalid" if error.fault is Fault.INPUT else "unknown"
+    for certificate in select_certificates(session.engine, digest):
+        status = checker.check_path(certificate.der)
         rows.append(
             {
                 "sha256": certificate.sha256.hex(),
                 "subject": certificate.subject,
                 "state": certificate.state(now).value,
-                "path": path,
-                "code": error.code if error else None,
-                "reason": error.refusal.text(session.lang) if error else None,
+                "path": status.verdict,
+                "weak": status.weak,
+                "code": status.error.code if status.error else None,
+                "reason": status.error.refusal.text(session.lang) if status.error else None,
             }
         )
-    show_rows(rows, as_json=as_json, columns=("sha256", "subject", "state", "path", "reason"))
-    if faults:
-        context.exit(1 if Fault.INPUT in faults else 3)
+    show_rows(
+        rows, as_json=as_json, columns=("sha256", "subject", "state", "path", "reason", "weak")
+    )
+    verdicts = {row["path"] for row in rows}
+    if _show_file_problems(checker, session.lang) or "invalid" in verdicts:
+        context.exit(1)
+    if "unknown" in verdicts:
+        context.exit(3)
 
 
 @click.command
@@ -251,17 +286,19 @@ def check(context: click.Context, session: Session, digest: str | None, as_json:
 def fetch(context: click.Context, session: Session, as_json: bool) -> None:
     """Fetch the revocation lists and OCSP answers that the settings name; no worse one is taken.
 
-    The clock does the same on schedule ([trust] fetch_every_s).
+    They are stored in the database. The clock does the same on schedule.
 
     \b
     Examples:
       axis cert fetch
       axis cert fetch --json
     """
-    from axis.services.certificates import fetch_ocsp_answers
-    from axis.trust.fetch import fetch_lists
+    from axis.services.revocation import fetch_crls, fetch_ocsp_responses, list_certificates_in_use
+    from axis.services.trust_source import open_trust_source
 
-    settings = session.settings
+    settings, now = session.settings, datetime.now(UTC)
+    source = open_trust_source(session.engine, settings)
+    in_use = list_certificates_in_use(source, now=now) if settings.trust.ocsp_urls else []
     rows = [
         {
             "url": crl.url,
@@ -270,9 +307,7 @@ def fetch(context: click.Context, session: Session, as_json: bool) -> None:
             "subject": None,
             "reason": crl.refusal.text(session.lang) if crl.refusal else None,
         }
-        for crl in fetch_lists(
-            settings.trust.crl_urls, settings.path(settings.trust.crls), now=datetime.now(UTC)
-        )
+        for crl in fetch_crls(source, settings, now=now)
     ]
     rows += [
         {
@@ -282,7 +317,9 @@ def fetch(context: click.Context, session: Session, as_json: bool) -> None:
             "subject": answer.subject,
             "reason": answer.refusal.text(session.lang) if answer.refusal else None,
         }
-        for answer in fetch_ocsp_answers(session.engine, settings, clock=lambda: datetime.now(UTC))
+        for answer in fetch_ocsp_responses(
+            source, settings, in_use, clock=lambda: datetime.now(UTC)
+        )
     ]
     show_rows(rows, as_json=as_json, columns=("url", "outcome", "next_update", "subject", "reason"))
     if any(row["outcome"] == "failed" for row in rows):

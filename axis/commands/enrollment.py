@@ -71,8 +71,8 @@ def new(
     from axis.commands.logs import newest_log, own_key
     from axis.services.enrollment.steps import offer
     from axis.services.key_files import replace_private
+    from axis.services.trust_source import open_trust_folder
     from axis.trust.certificates import read_all
-    from axis.trust.material import load_folders
 
     settings, now = session.settings, instant_now()
     system = system_id or "agent-" + "".join(
@@ -86,8 +86,7 @@ def new(
         now=now,
         days=days,
     )
-    folders = (settings.trust.anchors, settings.trust.intermediates, settings.trust.crls)
-    material = load_folders(*map(settings.path, folders))
+    material = open_trust_folder(settings).current()
     bundle = {
         "url": url,
         "office": office,

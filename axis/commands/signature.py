@@ -238,16 +238,13 @@ def _digests(body: bytes, attachments: tuple[str, ...]) -> dict[str, dict[str, b
 
 
 def _material(session: Session, trust: Path | None) -> Material:
-    from axis.trust.material import load_folders, load_material
+    from axis.trust.material import load_material
 
     if trust is not None:
         return load_material(trust)
-    settings = session.settings
-    return load_folders(
-        settings.path(settings.trust.anchors),
-        settings.path(settings.trust.intermediates),
-        settings.path(settings.trust.crls),
-    )
+    from axis.services.trust_source import load_available_material
+
+    return load_available_material(session.settings)
 
 
 def _as_json(file: Path, report: Report, at: datetime) -> dict[str, object]:

@@ -7,14 +7,15 @@ checkpoint.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
-from typing import NamedTuple
+from typing import Any, NamedTuple, cast
 
 from cryptography import x509
 from rfc3161_client import (
     HashAlgorithm,
     TimestampRequestBuilder,
+    TimeStampResponse,
     VerificationError,
     VerifierBuilder,
     decode_timestamp_response,
@@ -28,6 +29,17 @@ class StampRequest(NamedTuple):
 
     body: bytes  #: TimeStampReq, DER
     nonce: int | None
+
+
+class _AttributeOverlay:
+    """A view of an immutable object of the library in which some attributes are replaced."""
+
+    def __init__(self, original: object, **replaced: object) -> None:
+        self._original = original
+        vars(self).update(replaced)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._original, name)
 
 
 def make_request(content: bytes) -> StampRequest:
@@ -49,6 +61,7 @@ def verify_token(
     roots: Sequence[x509.Certificate],
     *,
     nonce: int | None = None,
+    repair: Callable[[bytes], bytes] = bytes,
 ) -> datetime:
     """Verify a response, and return the time that it certifies for these bytes.
 
@@ -57,6 +70,9 @@ def verify_token(
         content: the bytes; for a checkpoint, its signed note.
         roots: the trust anchors for the authority's certificate.
         nonce: the nonce of the request; None for a stored response.
+        repair: returns a certificate of the response in a form that a strict parser can read.
+            The library reads the signer's purpose from this copy, and verifies the signature and
+            the path with the original bytes.
 
     Raises:
         AxisError: ``ledger.timestamp``: it was not granted, covers other bytes, or is not by a
@@ -65,9 +81,12 @@ def verify_token(
     builder = VerifierBuilder(roots=list(roots), nonce=nonce)
     try:
         response = decode_timestamp_response(token)
-        builder.build().verify_message(response, content)
+        certificates = {repair(der) for der in response.signed_data.certificates}
+        signed_data = _AttributeOverlay(response.signed_data, certificates=certificates)
+        readable = cast("TimeStampResponse", _AttributeOverlay(response, signed_data=signed_data))
+        builder.build().verify_message(readable, content)
         at: datetime = response.tst_info.gen_time
-    except (VerificationError, ValueError, TypeError) as error:
+    except (VerificationError, ValueError, TypeError, x509.InvalidVersion) as error:
         raise AxisError("ledger.timestamp", reason=str(error)) from error
     return at if at.tzinfo else at.replace(tzinfo=UTC)
 

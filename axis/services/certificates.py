@@ -6,23 +6,24 @@ CertificateNotFoundError says that none or more than one starts so.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+import hashlib
+from dataclasses import dataclass
 from datetime import datetime
+from typing import Literal
 
 import sqlalchemy as sa
 
 from axis.directory.snapshot import Directory
-from axis.errors import AxisError
-from axis.settings import Settings
+from axis.errors import AxisError, Fault
+from axis.services.trust_source import TrustSource
 from axis.store import trust
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.trust.certificates import Certificate, read_der
-from axis.trust.fetch_answers import Answered, fetch_answers
+from axis.trust.file_problems import find_file_problems
 from axis.trust.links import link_of
-from axis.trust.material import Material, load_folders
 from axis.trust.path import check_usage, judge_of
-from axis.trust.registry import CertificateState, RegisteredCertificate
+from axis.trust.registry import RegisteredCertificate
 
 
 def register_certificate(
@@ -99,47 +100,56 @@ def revoke_certificate(
         return sha256, trust.revoke_certificate(connection, sha256, at=now, reason=reason)
 
 
-def check_certificates(
-    engine: sa.Engine, settings: Settings, digest: str | None, *, now: datetime
-) -> Iterator[tuple[RegisteredCertificate, AxisError | None]]:
-    """Validate the path of one certificate, or of all, as for a package that arrives now.
+@dataclass(frozen=True, slots=True)
+class PathStatus:
+    """The result of validating a certificate's path."""
 
-    The error says why a path is not valid; with ``Fault.OUTAGE`` this cannot be told now.
-    """
-    with transaction(engine) as connection:
-        certificates = (
-            [trust.find_certificate(connection, digest)]
-            if digest
-            else trust.list_certificates(connection)
-        )
-    judge = judge_of(_material(settings))
-    for certificate in certificates:
+    error: AxisError | None = None  #: with ``Fault.OUTAGE``, the status cannot be determined now
+    weak: bool = False  #: it has a path through a legacy authority, even if revocation is unknown
+
+    @property
+    def verdict(self) -> Literal["valid", "invalid", "unknown"]:
+        """The result in one word."""
+        if self.error is None:
+            return "valid"
+        return "invalid" if self.error.fault is Fault.INPUT else "unknown"
+
+
+class PathChecker:
+    """Validates certificates as for a package that arrives now, and finds unusable trust files."""
+
+    def __init__(self, source: TrustSource, *, now: datetime) -> None:
+        """Load the trust material, without the files that cannot be read.
+
+        Raises:
+            DatabaseUnavailableError: the database cannot be reached.
+        """
+        self._source = source
+        self._now = now
+        self._judge = judge_of(source.current(skip_unreadable=True))
+
+    def check_path(self, der: bytes) -> PathStatus:
+        """Return the status of a certificate's path."""
         try:
-            judge.judge(read_der(certificate.der), now)
+            path = self._judge.find_cached(hashlib.sha256(der).digest(), self._now)
+            return PathStatus(weak=(path or self._judge.judge(read_der(der), self._now)).weak)
         except AxisError as error:
-            yield certificate, error
-        else:
-            yield certificate, None
+            is_unknown = error.code == "certificate.revocation-unknown"
+            return PathStatus(error=error, weak=is_unknown and self._has_legacy_issuer(der))
+
+    def _has_legacy_issuer(self, der: bytes) -> bool:
+        authorities = self._judge.authorities
+        issuer = authorities.find_issuer(link_of(read_der(der).x509))
+        return issuer is not None and authorities.is_legacy(issuer)
+
+    def list_file_problems(self) -> list[AxisError]:
+        """Return an error for every trust file that cannot be used."""
+        return list(find_file_problems(self._source.folder.load(), now=self._now))
 
 
-def fetch_ocsp_answers(
-    engine: sa.Engine, settings: Settings, *, clock: Callable[[], datetime]
-) -> Iterator[Answered]:
-    """Ask the OCSP responders of the settings about the certificates in force."""
-    if not settings.trust.ocsp_urls:
-        return iter(())
-    now, material = clock(), _material(settings)
+def select_certificates(engine: sa.Engine, digest: str | None) -> list[RegisteredCertificate]:
+    """Return the certificate with a digest, or all certificates without one."""
     with transaction(engine) as connection:
-        known = trust.list_certificates(connection)
-    return fetch_answers(
-        [read_der(each.der) for each in known if each.state(now) is CertificateState.ACTIVE],
-        (*material.intermediates, *material.anchors),
-        settings.trust.ocsp_urls,
-        settings.path(settings.trust.crls),
-        clock=clock,
-    )
-
-
-def _material(settings: Settings) -> Material:
-    folders = settings.trust.anchors, settings.trust.intermediates, settings.trust.crls
-    return load_folders(*map(settings.path, folders))
+        if digest:
+            return [trust.find_certificate(connection, digest)]
+        return trust.list_certificates(connection)

@@ -84,7 +84,8 @@ def list_certificates(
     return [
         RegisteredCertificate(
             # Rows that an earlier release wrote may contain identity numbers.
-            **{**row._asdict(), "subject": hide_identity_numbers(row.subject)},
+            **row._asdict()
+            | {name: hide_identity_numbers(getattr(row, name)) for name in ("subject", "issuer")},
             bindings=tuple(bindings[row.sha256]),
         )
         for row in connection.execute(query)
@@ -105,6 +106,14 @@ def find_certificate(connection: sa.Connection, digest: str) -> RegisteredCertif
     if len(found) != 1:
         raise AxisError("certificate.not-found", digest=digest)
     return found[0]
+
+
+def find_certificate_der(connection: sa.Connection, sha256: bytes) -> bytes | None:
+    """Return the registered certificate with this SHA-256 in DER, or None."""
+    der: bytes | None = connection.scalar(
+        sa.select(CERTIFICATE.c.der).where(CERTIFICATE.c.sha256 == sha256)
+    )
+    return der
 
 
 def register_certificate(

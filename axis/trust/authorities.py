@@ -17,7 +17,7 @@ from cryptography import x509
 from axis.errors import AxisError
 from axis.trust.certificates import issuer_of
 from axis.trust.errors import NoPathError
-from axis.trust.links import Link, has_weak_hash, is_signed_by, link_of
+from axis.trust.links import Link, has_weak_hash, is_issued_by, is_signed_by, link_of
 from axis.trust.material import Material
 from axis.trust.names import NormalName, normal
 
@@ -41,9 +41,9 @@ class AuthorityIndex:
         return self._intermediates.get(subject, ())
 
     def list_named(self, subject: NormalName) -> list[Link]:
-        """Return the intermediates and the anchors that have this subject."""
+        """Return the anchors and then the intermediates that have this subject."""
         anchors = [anchor for anchor in self.anchors if anchor.subject == subject]
-        return [*self.list_intermediates(subject), *anchors]
+        return [*anchors, *self.list_intermediates(subject)]
 
     def is_legacy(self, link: Link) -> bool:
         """Return whether a certificate is that of a legacy authority."""
@@ -54,7 +54,7 @@ class AuthorityIndex:
         sha1 = self.is_legacy(issuer) and (
             not link.is_authority or link.fingerprint in self._installed
         )
-        return is_signed_by(link.certificate, issuer.key, allow_sha1=sha1)
+        return is_issued_by(link, issuer, allow_sha1=sha1)
 
     def has_signed_crl(self, signer: Link, crl: x509.CertificateRevocationList) -> bool:
         """Return whether a certificate may sign CRLs and signed this one."""
@@ -66,6 +66,29 @@ class AuthorityIndex:
         """Return the authority that signed a certificate; its own path is not validated."""
         named = self.list_named(link.issuer)
         return next((issuer for issuer in named if self.has_issued(issuer, link)), None)
+
+    def list_chain(self, link: Link) -> list[Link]:
+        """Return a certificate and its issuers up to an anchor, which is left out.
+
+        Only names and signatures are checked. The list is empty if no anchor is reached.
+        """
+        anchors = {anchor.fingerprint for anchor in self.anchors}
+        chain: dict[bytes, Link] = {}
+        current: Link | None = link
+        while current is not None and current.fingerprint not in chain:
+            if current.fingerprint in anchors:
+                return list(chain.values())
+            chain[current.fingerprint] = current
+            current = self.find_issuer(current)
+        return []
+
+    def knows_signer(self, crl: x509.CertificateRevocationList) -> bool:
+        """Return whether one of these authorities signed a CRL; its path is not validated."""
+        try:
+            named = self.list_named(normal(crl.issuer))
+        except ValueError:
+            return False
+        return any(self.has_signed_crl(signer, crl) for signer in named)
 
     def explain_missing_issuer(self, link: Link) -> AxisError:
         """Return the error that says why no authority continues the path from a certificate."""
@@ -109,6 +132,6 @@ def _find_legacy(installed: Sequence[Link], pins: frozenset[bytes]) -> frozenset
         for link in installed
         if link.is_authority
         and link.issuer == root.subject
-        and is_signed_by(link.certificate, root.key, allow_sha1=True)
+        and is_issued_by(link, root, allow_sha1=True)
     ]
     return frozenset(link.fingerprint for link in (*pinned, *below))

@@ -8,7 +8,8 @@ issuerAltName.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection
+from collections.abc import Collection, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
@@ -53,17 +54,22 @@ def read_extensions(
         return ParsedExtensions(signed.extensions)
     except _PARSE_ERRORS:
         pass
-    encoded, parse = _separate(signed)
+    is_certificate = isinstance(signed, x509.Certificate)
+    load = x509.load_der_x509_certificate if is_certificate else x509.load_der_x509_crl
+    der = signed.public_bytes(Encoding.DER)
+    encoded = _list_encoded(der)
     if len(encoded) > _MAX_EXTENSIONS:
         raise MalformedExtensionError(f"it has more than {_MAX_EXTENSIONS} extensions")
-    oids = [x509.ObjectIdentifier(read_oid(read_children(element)[0])) for element in encoded]
+    oids = [_read_id(element) for element in encoded]
     counts = Counter(oids)
     readable: list[x509.Extension[x509.ExtensionType]] = []
     skipped = set()
     for oid, element in zip(oids, encoded, strict=True):
-        parsed = parse(element) if counts[oid] == 1 else None
+        parsed = None
+        with suppress(*_PARSE_ERRORS):
+            parsed = load(_replace_extensions(der, [element])).extensions
         is_critical = len(read_children(element)) > 2  # DER omits the flag when it is false
-        if parsed is not None:
+        if parsed is not None and counts[oid] == 1:
             readable += parsed
         elif is_critical or oid in required:
             raise MalformedExtensionError(f"its extension {oid.dotted_string} is malformed")
@@ -72,25 +78,35 @@ def read_extensions(
     return ParsedExtensions(x509.Extensions(readable), frozenset(skipped))
 
 
-def _separate(
-    signed: x509.Certificate | x509.CertificateRevocationList,
-) -> tuple[list[bytes], Callable[[bytes], x509.Extensions | None]]:
-    """Return the encoded extensions, and a function that parses one of them by itself.
+def strip_malformed_extensions(der: bytes) -> bytes:
+    """Return a certificate without its malformed non-critical extensions, for a strict parser.
 
-    The function builds a copy of ``signed`` that has only this extension. The signature of the
-    copy is invalid, so the copy never leaves this module.
+    The signature of a changed copy is invalid, so the original must be used to verify the path.
+
+    Raises:
+        ValueError: it is not a certificate, or a critical extension is malformed.
     """
-    is_certificate = isinstance(signed, x509.Certificate)
-    load = x509.load_der_x509_certificate if is_certificate else x509.load_der_x509_crl
-    body, *signature = read_children(signed.public_bytes(Encoding.DER))
+    certificate = x509.load_der_x509_certificate(der)
+    skipped = read_extensions(certificate, required=()).skipped
+    if not skipped:
+        return der
+    return _replace_extensions(der, [e for e in _list_encoded(der) if _read_id(e) not in skipped])
+
+
+def _list_encoded(der: bytes) -> list[bytes]:
+    """Return the encoded extensions of a certificate or CRL that has some."""
+    tagged = read_children(read_children(der)[0])[-1]
+    return read_children(read_children(tagged)[0])
+
+
+def _read_id(extension: bytes) -> x509.ObjectIdentifier:
+    return x509.ObjectIdentifier(read_oid(read_children(extension)[0]))
+
+
+def _replace_extensions(der: bytes, extensions: Sequence[bytes]) -> bytes:
+    """Return a copy of a certificate or CRL with other extensions and an invalid signature."""
+    body, *signature = read_children(der)
     *fields, tagged = read_children(body)
-
-    def parse(element: bytes) -> x509.Extensions | None:
-        alone = encode_element(tagged[0], encode_element(SEQUENCE, element))
-        copy = encode_element(SEQUENCE, encode_element(SEQUENCE, *fields, alone), *signature)
-        try:
-            return load(copy).extensions
-        except _PARSE_ERRORS:
-            return None
-
-    return read_children(read_children(tagged)[0]), parse
+    if extensions:
+        fields.append(encode_element(tagged[0], encode_element(SEQUENCE, *extensions)))
+    return encode_element(SEQUENCE, encode_element(SEQUENCE, *fields), *signature)

@@ -1,19 +1,19 @@
-"""Query OCSP responders about registered certificates, on schedule, never while a package waits.
+"""Query OCSP responders about certificates, on schedule, never while a package waits.
 
-As for CRLs, only URLs in the settings are used. A response replaces the current one if it is signed
-by the issuer or its delegated responder, states that the certificate is good or revoked now, and is
-not older. Any other response (stale, unknown, refused) is ignored; the current one is valid until
-its end. After that the revocation status is unknown, and packages are held until it is known.
+As for CRLs, only configured hosts are contacted. A response replaces the current one if it is
+signed by the issuer or its delegated responder, states that the certificate is good or revoked now,
+and is not older. Any other response (stale, unknown, refused) is ignored; the current one is valid
+until its end. After that the revocation status is unknown, and packages are held until it is known.
 """
 
 from __future__ import annotations
 
-import http.client
-import urllib.error
-import urllib.request
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from functools import partial
 from pathlib import Path
 from typing import Final, Literal
 
@@ -23,17 +23,19 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509 import ocsp
 
 from axis.errors import AxisError, Refusal
+from axis.trust.authorities import AuthorityIndex
 from axis.trust.certificates import Certificate
-from axis.trust.errors import CertificateRevokedError
-from axis.trust.fetch import NoRedirects, refusals_closed
-from axis.trust.links import Link, is_signed_by, link_of
-from axis.trust.ocsp import OcspAnswer, OcspAnswers, read_answers
+from axis.trust.errors import CertificateRevokedError, NoPathError
+from axis.trust.fetch import DownloadFailedError, HostUnreachableError, collect_hosts, download
+from axis.trust.links import Link, link_of
+from axis.trust.material import Material
+from axis.trust.ocsp import GoodUntil, OcspAnswer, OcspAnswers, read_answers
 
 SIZE_BYTES: Final = 64 * 1024  #: most bytes of a response
 TIMEOUT_S: Final = 15.0
 SKEW: Final = timedelta(minutes=5)  #: seconds that a responder's clock may be ahead of ours
 _MEDIA_TYPE: Final = "application/ocsp-request"
-_OK: Final = 200
+_MAX_FAILURES: Final = 3  #: a responder that is unreachable this often in a row is skipped
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,6 +50,129 @@ class Answered:
     refusal: Refusal | None = None
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class VerifiedResponse:
+    """An authentic response about one certificate, ready to be stored."""
+
+    link: Link
+    der: bytes
+    this_update: datetime
+    next_update: datetime
+    refresh_at: datetime  #: when half of its validity has passed; at once if it states revoked
+
+
+class OcspClient:
+    """Queries the configured responders during one round, and skips those that are unreachable."""
+
+    def __init__(
+        self, urls: Iterable[str], authorities: AuthorityIndex, other_hosts: Collection[str] = ()
+    ) -> None:
+        """Keep the arguments; redirects may lead to the hosts of ``urls`` and ``other_hosts``."""
+        self._urls = tuple(urls)
+        self._hosts = collect_hosts(self._urls).union(other_hosts)
+        self._authorities = authorities
+        self._failures: Counter[str] = Counter()
+        self._last_failure: dict[str, str] = {}
+
+    def refresh(
+        self,
+        link: Link,
+        current: bytes | None,
+        save: Callable[[VerifiedResponse], None],
+        *,
+        now: datetime,
+    ) -> Answered | None:
+        """Query and save a response, unless ``current`` is in the first half of its validity.
+
+        Return None if there is no responder or the issuer is unknown; path validation reports that.
+        """
+        issuer = self._authorities.find_issuer(link)
+        if issuer is None or not self._urls:
+            return None
+        result = partial(Answered, sha256=link.fingerprint, subject=link.name)
+        known: list[OcspAnswer] = []
+        with suppress(AxisError):  # revoked or unreadable: query again
+            known = _read_about(link, current) if current else []
+            good = self._check(known, link, issuer, now)
+            if good is not None and now < _find_midpoint(good.since, good.until):
+                return result(outcome="fresh", until=good.until)
+        # The responders that the certificate names come first, and their failure is reported.
+        named = collect_hosts(link.ocsp_urls)
+        failures = []
+        for url in sorted(self._urls, key=lambda url: named.isdisjoint(collect_hosts([url]))):
+            try:
+                response, good = self._query(url, link, issuer, now)
+                if any(old.single.this_update_utc > response.this_update for old in known):
+                    raise DownloadFailedError("it is older than the one at hand")
+                save(response)
+            except (DownloadFailedError, OSError) as error:
+                failures.append((url, str(error)))
+                continue
+            if good is None:
+                return result(outcome="revoked", url=url)
+            return result(outcome="good", url=url, until=good.until)
+        url, reason = failures[0]
+        failure = AxisError(
+            "certificate.answer-not-fetched", subject=link.name, url=url, reason=reason
+        )
+        return result(outcome="failed", url=url, refusal=failure.refusal)
+
+    def _query(
+        self, url: str, link: Link, issuer: Link, now: datetime
+    ) -> tuple[VerifiedResponse, GoodUntil | None]:
+        """Return a verified response, and its validity unless the certificate is revoked.
+
+        Raises:
+            DownloadFailedError: there is no response, or it is not authentic and current.
+        """
+        data = self._post(url, _build_request(link, issuer))
+        try:
+            answers = _read_about(link, data)
+        except AxisError as error:
+            raise DownloadFailedError("the response is not an OCSP response") from error
+        try:
+            good = self._check(answers, link, issuer, now)
+        except CertificateRevokedError:
+            good = None
+        else:
+            if good is None:
+                raise DownloadFailedError(_explain_unusable(data, answers))
+        since = max(answer.single.this_update_utc for answer in answers)
+        until = max(answer.single.next_update_utc or since for answer in answers)
+        refresh_at = _find_midpoint(good.since, good.until) if good else now
+        response = VerifiedResponse(
+            link=link, der=data, this_update=since, next_update=until, refresh_at=refresh_at
+        )
+        return response, good
+
+    def _check(
+        self, answers: Sequence[OcspAnswer], link: Link, issuer: Link, now: datetime
+    ) -> GoodUntil | None:
+        """Check responses now, or at their start if the responder's clock is slightly ahead."""
+        since = max((answer.single.this_update_utc for answer in answers), default=now)
+        at = since if now < since <= now + SKEW else now
+        allow_sha1 = self._authorities.is_legacy(issuer)
+        return OcspAnswers(answers).check(link, issuer, at, allow_sha1=allow_sha1)
+
+    def _post(self, url: str, request: bytes) -> bytes:
+        if self._failures[url] >= _MAX_FAILURES:
+            raise HostUnreachableError(self._last_failure[url])
+        try:
+            data = download(
+                url,
+                self._hosts,
+                max_bytes=SIZE_BYTES,
+                timeout_s=TIMEOUT_S,
+                post=(_MEDIA_TYPE, request),
+            )
+        except HostUnreachableError as error:
+            self._failures[url] += 1
+            self._last_failure[url] = str(error)
+            raise
+        self._failures[url] = 0
+        return data
+
+
 def fetch_answers(
     certificates: Iterable[Certificate],
     issuers: Iterable[x509.Certificate],
@@ -56,214 +181,63 @@ def fetch_answers(
     *,
     clock: Callable[[], datetime],
 ) -> Iterator[Answered]:
-    """Query every certificate whose current response has passed half of its validity.
+    """Keep a current response for each certificate in a folder, for use without a database.
 
     A certificate whose issuer is not among ``issuers`` is skipped; path validation reports it.
     ``clock`` is read for each certificate, because querying thousands takes a long time.
     """
     folder.mkdir(parents=True, exist_ok=True)
-    responders = tuple(urls)
-    authorities = _by_subject(issuers)
+    client = OcspClient(urls, AuthorityIndex(Material(intermediates=tuple(issuers))))
+
+    def save(response: VerifiedResponse) -> None:
+        target = folder / name_response_file(response.link.fingerprint)
+        part = target.with_suffix(".part")  # readers see either the old response or the new one
+        part.write_bytes(response.der)
+        part.replace(target)
+
     for certificate in certificates:
-        issuer = _issuer_of(certificate, authorities)
-        if issuer is None or not responders:
-            continue
-        target = folder / f"{certificate.sha256.hex()}.ors"
-        link = link_of(certificate.x509)
-        now = clock()
-        until = _fresh_until(target, link, issuer, now)
-        if until is not None:
-            yield Answered(
-                sha256=certificate.sha256,
-                subject=certificate.subject,
-                outcome="fresh",
-                until=until,
-            )
-            continue
-        yield _ask_all(certificate, link, issuer, responders, target, now)
-
-
-def _ask_all(
-    certificate: Certificate,
-    link: Link,
-    issuer: Link,
-    urls: tuple[str, ...],
-    target: Path,
-    now: datetime,
-) -> Answered:
-    """Query one responder after the other until one gives a usable response."""
-    refusal: Refusal | None = None
-    for url in urls:
         try:
-            data = _post(url, _request(certificate, issuer), certificate.subject)
-            outcome, until = _judge(data, link, issuer, now, url)
-            _take(data, target, link, issuer, url)
-        except AxisError as error:
-            refusal = error.refusal
+            link = link_of(certificate.x509)
+        except NoPathError:
             continue
-        return Answered(
-            sha256=certificate.sha256,
-            subject=certificate.subject,
-            outcome=outcome,
-            url=url,
-            until=until,
-        )
-    return Answered(
-        sha256=certificate.sha256,
-        subject=certificate.subject,
-        outcome="failed",
-        url=urls[-1],
-        refusal=refusal,
-    )
+        file = folder / name_response_file(link.fingerprint)
+        current = file.read_bytes() if file.exists() else None
+        if result := client.refresh(link, current, save, now=clock()):
+            yield result
 
 
-def _judge(
-    data: bytes, link: Link, issuer: Link, now: datetime, url: str
-) -> tuple[Literal["good", "revoked"], datetime | None]:
-    """Verify a response, and return the certificate's status now.
-
-    Raises:
-        AxisError: ``certificate.answer-not-fetched``: the response has no status, is not authentic,
-            or is not current.
-    """
-    answers = read_answers(data, source=url)
-    if not answers:
-        reason = ocsp.load_der_ocsp_response(data).response_status.name.lower()
-        raise AxisError(
-            "certificate.answer-not-fetched",
-            subject=link.name,
-            url=url,
-            reason=f"refused: {reason}",
-        )
-    try:
-        good = OcspAnswers(answers).check(link, issuer, _instant_for(answers, now))
-    except CertificateRevokedError:
-        return "revoked", None
-    if good is None:
-        states = {answer.single.certificate_status for answer in answers}
-        unknown = ocsp.OCSPCertStatus.UNKNOWN in states
-        reason = "unknown" if unknown else "stale, not authentic, or about another"
-        raise AxisError("certificate.answer-not-fetched", subject=link.name, url=url, reason=reason)
-    return "good", good.until
+def name_response_file(certificate_sha256: bytes) -> str:
+    """Return the name of the file in which :func:`fetch_answers` saves a response."""
+    return f"{certificate_sha256.hex()}.ors"
 
 
-def _instant_for(answers: Sequence[OcspAnswer], now: datetime) -> datetime:
-    """Return now, or the start of the responses if the responder's clock is slightly ahead."""
-    since = max(answer.single.this_update_utc for answer in answers)
-    return since if now < since <= now + SKEW else now
+def _read_about(link: Link, data: bytes) -> list[OcspAnswer]:
+    """Return the statuses in a response that have the serial number of a certificate."""
+    serial = link.certificate.serial_number
+    answers = read_answers(data, source="–")
+    return [answer for answer in answers if answer.single.serial_number == serial]
 
 
-def _take(data: bytes, target: Path, link: Link, issuer: Link, url: str) -> None:
-    """Replace the current response, unless it is newer."""
-    new, old = _since(data), _since(_read(target))
-    if new is not None and old is not None and new < old:
-        raise AxisError(
-            "certificate.answer-not-fetched",
-            subject=link.name,
-            url=url,
-            reason="it is older than the one at hand",
-        )
-    part = target.with_suffix(".part")  # atomic: readers see either the old response or the new one
-    part.write_bytes(data)
-    part.replace(target)
+def _explain_unusable(data: bytes, answers: Sequence[OcspAnswer]) -> str:
+    status = ocsp.load_der_ocsp_response(data).response_status
+    if status is not ocsp.OCSPResponseStatus.SUCCESSFUL:
+        return f"refused: {status.name.lower()}"
+    if any(answer.single.certificate_status is ocsp.OCSPCertStatus.UNKNOWN for answer in answers):
+        return "unknown"
+    if any(answer.single.next_update_utc is None for answer in answers):
+        return "the response has no nextUpdate"
+    return "stale, not authentic, or about another"
 
 
-def _fresh_until(target: Path, link: Link, issuer: Link, now: datetime) -> datetime | None:
-    """Return the end of the current response, or None if half of its validity has passed."""
-    data = _read(target)
-    if data is None:
-        return None
-    try:
-        answers = read_answers(data, source=str(target))
-        if not answers:
-            return None
-        good = OcspAnswers(answers).check(link, issuer, _instant_for(answers, now))
-    except AxisError:
-        return None  # revoked or unreadable: query again
-    if good is None or now >= good.since + (good.until - good.since) / 2:
-        return None
-    return good.until
+def _find_midpoint(since: datetime, until: datetime) -> datetime:
+    return since + (until - since) / 2
 
 
-def _since(data: bytes | None) -> datetime | None:
-    if data is None:
-        return None
-    try:
-        answers: list[OcspAnswer] = read_answers(data, source="–")
-    except AxisError:
-        return None
-    return max((answer.single.this_update_utc for answer in answers), default=None)
-
-
-def _read(target: Path) -> bytes | None:
-    return target.read_bytes() if target.exists() else None
-
-
-def _request(certificate: Certificate, issuer: Link) -> bytes:
+def _build_request(link: Link, issuer: Link) -> bytes:
     """Return an OCSP request by RFC 5019: one certificate, identified by SHA-1, no nonce."""
     builder = ocsp.OCSPRequestBuilder().add_certificate(
-        certificate.x509,
+        link.certificate,
         issuer.certificate,
         hashes.SHA1(),  # noqa: S303  SHA-1 only identifies the issuer here
     )
     return builder.build().public_bytes(Encoding.DER)
-
-
-def _post(url: str, request: bytes, subject: str) -> bytes:
-    if not url.startswith(("http://", "https://")):
-        raise AxisError(
-            "certificate.answer-not-fetched",
-            subject=subject,
-            url=url,
-            reason="only http and https are allowed",
-        )
-    asked = urllib.request.Request(  # noqa: S310  the scheme was checked
-        url, data=request, headers={"Content-Type": _MEDIA_TYPE}, method="POST"
-    )
-    try:
-        opener = urllib.request.build_opener(NoRedirects)
-        with refusals_closed(), opener.open(asked, timeout=TIMEOUT_S) as answer:
-            if answer.status != _OK:
-                raise AxisError(
-                    "certificate.answer-not-fetched",
-                    subject=subject,
-                    url=url,
-                    reason=f"HTTP {answer.status}",
-                )
-            data: bytes = answer.read(SIZE_BYTES + 1)
-    except (OSError, ValueError, urllib.error.URLError, http.client.HTTPException) as error:
-        reason = str(error) or type(error).__name__
-        raise AxisError(
-            "certificate.answer-not-fetched", subject=subject, url=url, reason=reason
-        ) from error
-    if len(data) > SIZE_BYTES:
-        raise AxisError(
-            "certificate.answer-not-fetched",
-            subject=subject,
-            url=url,
-            reason=f"over {SIZE_BYTES} bytes",
-        )
-    return data
-
-
-def _by_subject(issuers: Iterable[x509.Certificate]) -> Mapping[object, list[Link]]:
-    links: dict[object, list[Link]] = {}
-    for certificate in issuers:
-        try:
-            link = link_of(certificate)
-        except AxisError:
-            continue
-        links.setdefault(link.subject, []).append(link)
-    return links
-
-
-def _issuer_of(certificate: Certificate, authorities: Mapping[object, list[Link]]) -> Link | None:
-    """Return the authority that signed a certificate, found by name and key."""
-    try:
-        link = link_of(certificate.x509)
-    except AxisError:
-        return None
-    for issuer in authorities.get(link.issuer, ()):
-        if issuer.key is not None and is_signed_by(certificate.x509, issuer.key):
-            return issuer
-    return None

@@ -163,6 +163,12 @@ def is_signed_by(signed: Signed, key: PublicKey | None, *, allow_sha1: bool = Fa
     return True
 
 
+@lru_cache(maxsize=8192)
+def is_issued_by(link: Link, issuer: Link, *, allow_sha1: bool = False) -> bool:
+    """Return whether the issuer's key signed a certificate; the result is cached."""
+    return is_signed_by(link.certificate, issuer.key, allow_sha1=allow_sha1)
+
+
 def _padding(signed: Signed) -> padding.AsymmetricPadding:
     if isinstance(signed, ocsp.OCSPResponse):
         return padding.PKCS1v15()

@@ -5,25 +5,28 @@
 
 from __future__ import annotations
 
-import hashlib
 import threading
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from stat import S_ISREG
-from typing import Final
+from typing import Final, TypeAlias
 
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
-from cryptography.hazmat.primitives.serialization import Encoding
 
-from axis.errors import AxisError
+from axis.errors import AxisError, Refusal, error_of
 from axis.trust.certificates import read_all
-from axis.trust.ocsp import OcspAnswer, read_answers
+from axis.trust.ocsp import OcspAnswer, StoredAnswers, read_answers
 
 _SUFFIXES: Final = {".pem", ".crt", ".cer", ".der", ".p7b", ".p7c"}
-_OCSP_SUFFIXES: Final = {".ors", ".ocsp"}
+_OCSP_ENDINGS: Final = (".ors", ".ocsp")
 _CRL_SUFFIXES: Final = {".crl", ".pem", ".der"}
+MAX_FILE_BYTES: Final = 96 * 1024 * 1024  #: enough for the largest downloaded CRL in PEM form
+_FEW_RESPONSES: Final = 32  #: so many files of OCSP responses are cheap to examine every time
+
+_FileState: TypeAlias = tuple[int, int, int, int]  #: mode, inode, modification time and size
 
 #: SHA-256 of the Government's first-generation (G1) root and of its issuing authority for state
 #: offices. Both expire in March 2030. :mod:`axis.trust.authorities` says what a pin allows.
@@ -45,8 +48,40 @@ class Material:
     carried: tuple[x509.Certificate, ...] = ()
     crls: tuple[x509.CertificateRevocationList, ...] = ()
     answers: tuple[OcspAnswer, ...] = ()
+    #: responses from the database, which are parsed only when they are needed
+    stored_answers: StoredAnswers = field(default_factory=dict, hash=False, repr=False)
     source: str = "–"  #: the source, for people
     legacy_pins: frozenset[bytes] = G1_FINGERPRINTS  #: authorities that may sign with SHA-1
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TrustFile:
+    """What was loaded from one file of a trust folder, or why it cannot be read."""
+
+    path: Path
+    certificates: tuple[x509.Certificate, ...] = ()
+    crls: tuple[x509.CertificateRevocationList, ...] = ()
+    answers: tuple[OcspAnswer, ...] = ()
+    error: Refusal | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class LoadedFolders:
+    """The material of the readable files, all files, and the errors of the unreadable ones."""
+
+    material: Material
+    files: tuple[TrustFile, ...]
+    errors: tuple[Refusal, ...]
+
+    def require_readable(self) -> Material:
+        """Return the material if it is complete.
+
+        Raises:
+            AxisError: ``certificate.unreadable``: a file cannot be read.
+        """
+        if self.errors:
+            raise error_of(self.errors[0])
+        return self.material
 
 
 def read_crl(data: bytes, *, source: str) -> x509.CertificateRevocationList:
@@ -60,7 +95,7 @@ def read_crl(data: bytes, *, source: str) -> x509.CertificateRevocationList:
             return x509.load_pem_x509_crl(data)
         return x509.load_der_x509_crl(data)
     except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion) as error:
-        reason = str(error).split("\n", 1)[0]
+        reason = "it is not a complete CRL in PEM or DER form"
         raise AxisError("certificate.unreadable", source=source, reason=reason) from error
 
 
@@ -74,27 +109,16 @@ def load_material(folder: Path) -> Material:
         AxisError: ``certificate.unreadable``: a file does not contain certificates or a CRL.
     """
     if (folder / "anchors").is_dir():
-        return Material(
-            anchors=tuple(_certificates(folder / "anchors")),
-            intermediates=tuple(_certificates(folder / "intermediates")),
-            crls=tuple(_crls(folder / "crls")),
-            answers=tuple(_answers(folder / "crls")),
+        return replace(
+            load_folders(folder / "anchors", folder / "intermediates", folder / "crls"),
             source=str(folder),
         )
-    certificates = list(_certificates(folder))
-    subjects = {certificate.subject for certificate in certificates}
-    self_issued = [
-        certificate for certificate in certificates if certificate.issuer == certificate.subject
-    ]
-    between = [e for e in certificates if e.issuer != e.subject and e.issuer in subjects]
-    rest = [e for e in certificates if e.issuer not in subjects]
-    return Material(
-        anchors=tuple(self_issued + rest),
-        intermediates=tuple(between),
-        crls=tuple(_crls(folder)),
-        answers=tuple(_answers(folder)),
-        source=str(folder),
-    )
+    found = load_folders(folder, folder, folder)
+    subjects = {certificate.subject for certificate in found.anchors}
+    self_issued = [each for each in found.anchors if each.issuer == each.subject]
+    between = [e for e in found.anchors if e.issuer != e.subject and e.issuer in subjects]
+    rest = [each for each in found.anchors if each.issuer not in subjects]
+    return replace(found, anchors=tuple(self_issued + rest), intermediates=tuple(between))
 
 
 def load_folders(anchors: Path, intermediates: Path, crls: Path) -> Material:
@@ -103,23 +127,22 @@ def load_folders(anchors: Path, intermediates: Path, crls: Path) -> Material:
     Raises:
         AxisError: ``certificate.unreadable``: a file in them cannot be read.
     """
-    return Material(
-        anchors=tuple(_certificates(anchors)),
-        intermediates=tuple(_certificates(intermediates)),
-        crls=tuple(_crls(crls)),
-        answers=tuple(_answers(crls)),
-        source=str(anchors),
-    )
+    return TrustFolder(anchors, intermediates, crls).current()
 
 
 class TrustFolder:
-    """Loads three folders, and reloads them when a file was added, removed or changed."""
+    """Loads three folders, and reloads the files that were added or changed."""
 
     def __init__(self, anchors: Path, intermediates: Path, crls: Path) -> None:
-        self._folders = (anchors, intermediates, crls)
+        self.crl_folder = crls
+        self._source = str(anchors)
+        self._folders = (
+            _WatchedFolder(anchors, _read_certificate_file),
+            _WatchedFolder(intermediates, _read_certificate_file),
+            _WatchedFolder(crls, _read_revocation_file),
+        )
         self._lock = threading.Lock()
-        self._seen: tuple[tuple[str, int, int], ...] | None = None
-        self._material = Material()
+        self._loaded: LoadedFolders | None = None
 
     def current(self) -> Material:
         """Return the current material; the same object as long as no file has changed.
@@ -127,62 +150,138 @@ class TrustFolder:
         Raises:
             AxisError: ``certificate.unreadable``: a file in the folders cannot be read.
         """
+        return self.load().require_readable()
+
+    def load(self, *, quick: bool = False) -> LoadedFolders:
+        """Return the current files, including those that cannot be read.
+
+        With ``quick``, a folder with many OCSP responses is listed only if a file was added,
+        renamed or removed. A response that was overwritten in place is then not noticed.
+        """
         with self._lock:
-            seen = tuple(state for folder in self._folders for state in _states(folder))
-            if seen != self._seen:
-                self._material = load_folders(*self._folders)
-                self._seen = seen
-            return self._material
+            changes = [folder.refresh(quick=quick) for folder in self._folders]
+            if self._loaded is None or any(changes):
+                anchors, intermediates, crls = (folder.list_files() for folder in self._folders)
+                files = (*anchors, *intermediates, *crls)
+                material = Material(
+                    anchors=_collect_certificates(anchors),
+                    intermediates=_collect_certificates(intermediates),
+                    crls=tuple(crl for file in crls for crl in file.crls),
+                    answers=tuple(answer for file in crls for answer in file.answers),
+                    source=self._source,
+                )
+                errors = tuple(file.error for file in files if file.error is not None)
+                self._loaded = LoadedFolders(material, files, errors)
+            return self._loaded
 
 
-def _states(folder: Path) -> list[tuple[str, int, int]]:
-    """Return path, time and size of each file; in few system calls, as each batch asks for it."""
+class _WatchedFolder:
+    """The parsed files of one folder, each with the state in which it was read."""
+
+    def __init__(self, path: Path, read: Callable[[Path], TrustFile]) -> None:
+        self._path = path
+        self._read = read
+        self._files: dict[str, tuple[_FileState, TrustFile]] = {}
+        self._listed: _FileState | None = None
+        self._others: list[str] = []  #: the names of all files except OCSP responses
+
+    def list_files(self) -> list[TrustFile]:
+        return [file for _, file in self._files.values()]
+
+    def refresh(self, *, quick: bool) -> bool:
+        """Read the files that are new or changed; return whether anything changed."""
+        listed = _find_state(self._path)
+        if (
+            quick
+            and len(self._files) - len(self._others) > _FEW_RESPONSES
+            and listed == self._listed
+            and all(_find_state(self._path / n) == self._files[n][0] for n in self._others)
+        ):
+            return False
+        files, is_changed = {}, False
+        for path in self._list_paths():
+            state = _find_state(path)
+            if state is None or not S_ISREG(state[0]):
+                continue
+            known = self._files.get(path.name)
+            if known is None or known[0] != state or known[1].error is not None:
+                file = self._read_safely(path)
+                # A file with an error is read every time, because the cause may be temporary.
+                if known is None or known[0] != state or file.error is None:
+                    known, is_changed = (state, file), True
+            files[path.name] = known
+        is_changed = is_changed or len(files) != len(self._files)
+        self._files, self._listed = files, listed
+        self._others = [name for name in files if not name.lower().endswith(_OCSP_ENDINGS)]
+        return is_changed
+
+    def _list_paths(self) -> list[Path]:
+        try:
+            return sorted(self._path.iterdir(), key=str)
+        except (FileNotFoundError, NotADirectoryError):
+            return []
+        except OSError as error:
+            raise _reject_file(self._path, error.strerror) from error
+
+    def _read_safely(self, path: Path) -> TrustFile:
+        try:
+            return self._read(path)
+        except AxisError as error:
+            return TrustFile(path=path, error=error.refusal)
+
+
+def _find_state(path: Path) -> _FileState | None:
     try:
-        files = [(str(path), path.stat()) for path in folder.iterdir()]
+        found = path.stat()
     except (FileNotFoundError, NotADirectoryError):
-        return []
-    return sorted(
-        (path, found.st_mtime_ns, found.st_size) for path, found in files if S_ISREG(found.st_mode)
-    )
+        return None
+    except OSError as error:
+        raise _reject_file(path, error.strerror) from error
+    return found.st_mode, found.st_ino, found.st_mtime_ns, found.st_size
 
 
-def _files(folder: Path) -> list[Path]:
-    return sorted(path for path in folder.iterdir() if path.is_file()) if folder.is_dir() else []
+def _collect_certificates(files: Iterable[TrustFile]) -> tuple[x509.Certificate, ...]:
+    return tuple(dict.fromkeys(each for file in files for each in file.certificates))
 
 
-def _certificates(folder: Path) -> Iterator[x509.Certificate]:
-    seen: set[bytes] = set()
-    for path in _files(folder):
-        if path.suffix.lower() not in _SUFFIXES:
-            continue
-        data = _read(path)
-        if b"BEGIN X509 CRL" in data or b"PRIVATE KEY" in data:
-            continue
-        for certificate in read_all(data, source=str(path)):
-            fingerprint = hashlib.sha256(certificate.public_bytes(Encoding.DER)).digest()
-            if fingerprint not in seen:
-                seen.add(fingerprint)
-                yield certificate
+def _read_certificate_file(path: Path) -> TrustFile:
+    if path.suffix.lower() in _SUFFIXES:
+        data = read_trust_file(path)
+        if b"BEGIN X509 CRL" not in data and b"PRIVATE KEY" not in data:
+            return TrustFile(path=path, certificates=tuple(read_all(data, source=str(path))))
+    return TrustFile(path=path)
 
 
-def _crls(folder: Path) -> Iterator[x509.CertificateRevocationList]:
-    for path in _files(folder):
-        if path.suffix.lower() not in _CRL_SUFFIXES:
-            continue
-        data = _read(path)
-        if path.suffix.lower() == ".crl" or b"BEGIN X509 CRL" in data:
-            yield read_crl(data, source=str(path))
+def _read_revocation_file(path: Path) -> TrustFile:
+    suffix, source = path.suffix.lower(), str(path)
+    if suffix in _OCSP_ENDINGS:
+        answers = read_answers(read_trust_file(path), source=source)
+        return TrustFile(path=path, answers=tuple(answers))
+    if suffix in _CRL_SUFFIXES:
+        data = read_trust_file(path)
+        if suffix == ".crl" or b"BEGIN X509 CRL" in data:
+            return TrustFile(path=path, crls=(read_crl(data, source=source),))
+        # The ending .der does not say what a file contains.
+        with suppress(AxisError):
+            return TrustFile(path=path, crls=(read_crl(data, source=source),))
+        with suppress(AxisError):
+            return TrustFile(path=path, answers=tuple(read_answers(data, source=source)))
+    return TrustFile(path=path)
 
 
-def _answers(folder: Path) -> Iterator[OcspAnswer]:
-    for path in _files(folder):
-        if path.suffix.lower() in _OCSP_SUFFIXES:
-            yield from read_answers(_read(path), source=str(path))
+def read_trust_file(path: Path) -> bytes:
+    """Return the bytes of a file in a trust folder.
 
-
-def _read(path: Path) -> bytes:
+    Raises:
+        AxisError: ``certificate.unreadable``: it cannot be opened, or is too large.
+    """
     try:
+        if path.stat().st_size > MAX_FILE_BYTES:
+            raise _reject_file(path, f"it has more than {MAX_FILE_BYTES} bytes")
         return path.read_bytes()
     except OSError as error:
-        reason = error.strerror or "unreadable"
-        raise AxisError("certificate.unreadable", source=str(path), reason=reason) from error
+        raise _reject_file(path, error.strerror) from error
+
+
+def _reject_file(path: Path, reason: str | None) -> AxisError:
+    return AxisError("certificate.unreadable", source=str(path), reason=reason or "unreadable")

@@ -33,6 +33,7 @@ _IDENTIFYING_ATTRIBUTE: Final = re.compile(
 _LONG_NUMBER: Final = re.compile(rf"{_TAX_CODE}|(?P<label>)[A-Z]{{0,2}}\d(?:[ .-]?\d){{5,}}")
 
 
+@lru_cache(maxsize=32_768)
 def hide_identity_numbers(name: str) -> str:
     """Return a distinguished name (RFC 4514) or a part of one without citizens' identity numbers.
 

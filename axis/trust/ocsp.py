@@ -1,16 +1,20 @@
 """Check revocation with stored OCSP responses (RFC 6960, RFC 5019).
 
-Responses are fetched on schedule, like revocation lists, and stored as files; there are no queries
-while a package waits. A response is valid from ``thisUpdate`` to ``nextUpdate``; one without
-``nextUpdate`` is never used.
+Responses are fetched on schedule, like revocation lists, and there are no queries while a package
+waits. A response is valid from ``thisUpdate`` to ``nextUpdate``; one without ``nextUpdate`` is
+never used.
 """
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from copy import copy
 from dataclasses import dataclass
 from datetime import datetime
+from functools import lru_cache
+from typing import TypeAlias
 
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes
@@ -21,7 +25,10 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 from axis.errors import AxisError
 from axis.trust.der import read_children, read_content
 from axis.trust.errors import CertificateRevokedError, NoPathError
-from axis.trust.links import Link, is_signed_by, link_of
+from axis.trust.links import Link, is_issued_by, is_signed_by, link_of
+
+#: Unparsed responses by the serial number, and then by the SHA-256, of their certificate.
+StoredAnswers: TypeAlias = Mapping[int, Mapping[bytes, bytes]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,66 +65,111 @@ def read_answers(data: bytes, *, source: str) -> list[OcspAnswer]:
             for single in response.responses
         ]
     except (ValueError, TypeError, UnsupportedAlgorithm) as error:
-        reason = str(error).split("\n", 1)[0]
+        reason = "it is not a complete OCSP response in DER form"
         raise AxisError("certificate.unreadable", source=source, reason=reason) from error
 
 
 class OcspAnswers:
     """OCSP responses, indexed by the serial number of the certificate."""
 
-    def __init__(self, answers: Iterable[OcspAnswer]) -> None:
+    def __init__(self, answers: Iterable[OcspAnswer], stored: StoredAnswers | None = None) -> None:
+        self._stored = stored if stored is not None else {}
         self._by_serial: dict[int, list[OcspAnswer]] = {}
         for answer in answers:
             self._by_serial.setdefault(answer.single.serial_number, []).append(answer)
 
+    def replace_stored(self, stored: StoredAnswers) -> OcspAnswers:
+        """Return the same index with other stored responses."""
+        other = copy(self)
+        other._stored = stored  # noqa: SLF001
+        return other
+
+    def list_for(self, link: Link) -> list[OcspAnswer]:
+        """Return the unverified statuses that have the serial number of a certificate."""
+        serial = link.certificate.serial_number
+        found = list(self._by_serial.get(serial, ()))
+        for data in self._stored.get(serial, {}).values():
+            with suppress(AxisError):  # a damaged row gives no status, and is fetched again
+                answers = read_answers(data, source="database")
+                found += [answer for answer in answers if answer.single.serial_number == serial]
+        return found
+
+    def find_newest(self, link: Link, issuer: Link) -> OcspAnswer | None:
+        """Return the newest status of a certificate, without verifying its signature."""
+        about = (answer for answer in self.list_for(link) if _is_about(answer.single, issuer))
+        return max(about, key=lambda answer: answer.single.this_update_utc, default=None)
+
     def check(
-        self, link: Link, issuer: Link, at: datetime, *, allow_sha1: bool = False
+        self,
+        link: Link,
+        issuer: Link,
+        at: datetime,
+        *,
+        allow_sha1: bool = False,
+        accept_later: bool = False,
     ) -> GoodUntil | None:
         """Return the newest response that a certificate is good at an instant, or None.
 
-        ``allow_sha1`` is for legacy authorities and their delegated responders.
+        Args:
+            link: the certificate.
+            issuer: its issuer.
+            at: the instant.
+            allow_sha1: the issuer is a legacy authority, so it and its responders may use SHA-1.
+            accept_later: a response that was issued after the instant counts too. It shows that
+                the certificate was good then only if it was issued before the certificate
+                expired, because a responder may forget the revocation of an expired certificate.
 
         Raises:
             CertificateRevokedError: an authentic response states that it was revoked by then.
         """
         good: GoodUntil | None = None
-        for answer in self._by_serial.get(link.certificate.serial_number, ()):
+        for answer in self.list_for(link):
             single = answer.single
             since, until = single.this_update_utc, single.next_update_utc
-            if until is None or not since <= at <= until:
+            is_later = at < since
+            if until is None or at > until or (is_later and not accept_later):
                 continue
             if not _is_about(single, issuer):
                 continue
-            if not _is_authentic(answer.response, issuer, at, allow_sha1=allow_sha1):
+            if not _is_authentic(answer.response, issuer, max(at, since), allow_sha1=allow_sha1):
                 continue
             if single.certificate_status is ocsp.OCSPCertStatus.REVOKED:
-                revoked = single.revocation_time_utc
-                reason = single.revocation_reason
-                raise CertificateRevokedError(
-                    subject=link.name,
-                    at=revoked.isoformat() if revoked else "–",
-                    reason=reason.value if reason else "unspecified",
-                )
-            if single.certificate_status is ocsp.OCSPCertStatus.GOOD and (
-                good is None or until > good.until
+                revoked, reason = single.revocation_time_utc, single.revocation_reason
+                if not is_later or revoked is None or revoked <= at:
+                    raise CertificateRevokedError(
+                        subject=link.name,
+                        at=revoked.isoformat() if revoked else "–",
+                        reason=reason.value if reason else "unspecified",
+                    )
+            elif single.certificate_status is not ocsp.OCSPCertStatus.GOOD or (
+                is_later and since > link.certificate.not_valid_after_utc
             ):
+                continue
+            if is_later:
+                since = until = at
+            if good is None or until > good.until:
                 good = GoodUntil(since=since, until=until, source=answer.sha256)
         return good
 
 
 def _is_about(single: ocsp.OCSPSingleResponse, issuer: Link) -> bool:
     """Return whether a response refers to a certificate of this issuer, by name and key."""
-    kind = single.hash_algorithm
     try:
-        subject = issuer.certificate.subject.public_bytes()
-        spki = issuer.certificate.public_key().public_bytes(
-            Encoding.DER, PublicFormat.SubjectPublicKeyInfo
-        )
+        kind, (name, key) = single.hash_algorithm, _read_identity(issuer)
     except (ValueError, UnsupportedAlgorithm):
         return False
-    return single.issuer_name_hash == _hash(kind, subject) and single.issuer_key_hash == _hash(
-        kind, _key_bits(spki)
+    return (single.issuer_name_hash, single.issuer_key_hash) == (
+        _hash(kind, name),
+        _hash(kind, key),
     )
+
+
+@lru_cache(maxsize=256)
+def _read_identity(issuer: Link) -> tuple[bytes, bytes]:
+    """Return the encoded name and the bits of the key, by which a response names an issuer."""
+    key = issuer.certificate.public_key()
+    spki = key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
+    return issuer.certificate.subject.public_bytes(), read_content(read_children(spki)[-1])[1:]
 
 
 def _is_authentic(
@@ -133,8 +185,8 @@ def _is_authentic(
             continue
         if (
             responder.issuer == issuer.subject
-            and is_signed_by(
-                certificate, issuer.key, allow_sha1=allow_sha1 and not responder.is_authority
+            and is_issued_by(
+                responder, issuer, allow_sha1=allow_sha1 and not responder.is_authority
             )
             and responder.extended_usage is not None
             and ExtendedKeyUsageOID.OCSP_SIGNING.dotted_string in responder.extended_usage
@@ -150,8 +202,3 @@ def _hash(kind: hashes.HashAlgorithm, data: bytes) -> bytes:
     hasher = hashes.Hash(kind)  # SHA-1 is acceptable: it only identifies the issuer here
     hasher.update(data)
     return hasher.finalize()
-
-
-def _key_bits(spki: bytes) -> bytes:
-    """Return the bits of the key in a SubjectPublicKeyInfo: its last element, a BIT STRING."""
-    return read_content(read_children(spki)[-1])[1:]

@@ -10,7 +10,8 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from copy import copy
+from dataclasses import dataclass, field, fields
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -28,6 +29,10 @@ from axis.trust.revocation import Revocation
 
 DEPTH: Final = 10  #: most certificates in a path, without the anchor
 ATTEMPTS: Final = 100  #: most paths that are tried for one certificate
+_DEFAULT_RULES: Final = PathRules()
+_SHARED_FIELDS: Final = tuple(
+    each.name for each in fields(Material) if each.name != "stored_answers"
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,9 +68,9 @@ class PathJudge:
         self.material = material
         self.rules = rules or PathRules()
         self.authorities = AuthorityIndex(material)
-        self._revocation = Revocation(material, self)
-        self._known: dict[bytes, ValidPath] = {}
-        self._lock = threading.Lock()
+        self.revocation = Revocation(material, self)
+        #: Valid paths by fingerprint, with the stored responses that the certificate had then.
+        self._known: dict[bytes, tuple[ValidPath, int, object]] = {}
 
     def judge(self, certificate: Certificate, at: datetime) -> ValidPath:
         """Return a valid path for a document signer; results are cached.
@@ -74,13 +79,38 @@ class PathJudge:
             AxisError: cannot tell now (fault OUTAGE).
             AxisError: one of the ``certificate.…`` codes with fault INPUT.
         """
-        known = self._known.get(certificate.sha256)
-        if known is not None and known.since <= at <= known.until:
-            return known
-        path = self.find(link_of(certificate.x509), at, self.rules)
-        with self._lock:
-            self._known[certificate.sha256] = path
+        path = self.find_cached(certificate.sha256, at)
+        if path is None:
+            path = self.find(link_of(certificate.x509), at, self.rules)
+            serial = certificate.x509.serial_number
+            self._known[certificate.sha256] = path, serial, self.material.stored_answers.get(serial)
         return path
+
+    def find_cached(self, certificate_sha256: bytes, at: datetime) -> ValidPath | None:
+        """Return the path that :meth:`judge` found earlier, if it is valid at this instant too."""
+        known = self._known.get(certificate_sha256)
+        if known is None:
+            return None
+        path, serial, answers = known
+        is_unchanged = self.material.stored_answers.get(serial) is answers
+        return path if is_unchanged and path.since <= at <= path.until else None
+
+    def derive(self, material: Material) -> PathJudge | None:
+        """Return a judge for material that differs only in its stored responses, else None.
+
+        It shares the parsed material and the cached paths, so that one new response costs one
+        validation. A new response about an authority affects all paths.
+        """
+        old = self.material
+        if any(getattr(old, name) is not getattr(material, name) for name in _SHARED_FIELDS):
+            return None
+        other = copy(self)
+        other.material = material
+        other.revocation = self.revocation.copy_for(other)
+        serials = (each.serial_number for each in (*old.intermediates, *old.carried))
+        if any(old.stored_answers.get(n) is not material.stored_answers.get(n) for n in serials):
+            other._known = {}  # noqa: SLF001
+        return other
 
     def find(
         self,
@@ -169,7 +199,7 @@ class PathJudge:
         try:
             for depth, link in enumerate(links, 1):
                 last = depth == count
-                _check_link(link, at)
+                check_link(link, at)
                 if last or not link.is_self_issued:
                     refusal = constraints.refusal(link)
                     if refusal is not None:
@@ -192,7 +222,9 @@ class PathJudge:
         until = min(link.certificate.not_valid_after_utc for link in path)
         sources: list[str] = []
         for issuer, link in zip(path, links if rules.check_revocation else (), strict=False):
-            answer = self._revocation.check(link, issuer, anchor, at, busy)
+            answer = self.revocation.check(
+                link, issuer, anchor, at, busy, accept_later_responses=rules.accept_later_responses
+            )
             since, until = max(since, answer.since), min(until, answer.until)
             sources += answer.sources
         return ValidPath(
@@ -205,17 +237,24 @@ class PathJudge:
 
 
 _JUDGES: Final[list[PathJudge]] = []
+_JUDGES_LOCK: Final = threading.Lock()
 
 
-def judge_of(material: Material) -> PathJudge:
-    """Return the cached judge for this material object."""
-    for judge in _JUDGES:
-        if judge.material is material:
-            return judge
-    judge = PathJudge(material)
-    _JUDGES.insert(0, judge)
-    del _JUDGES[4:]
-    return judge
+def judge_of(material: Material, rules: PathRules = _DEFAULT_RULES) -> PathJudge:
+    """Return the cached judge for this material object and these rules."""
+    with _JUDGES_LOCK:
+        similar = [judge for judge in _JUDGES if judge.rules == rules]
+        for judge in similar:
+            if judge.material is material:
+                return judge
+        for judge in similar:
+            if derived := judge.derive(material):
+                _JUDGES[_JUDGES.index(judge)] = derived
+                return derived
+        judge = PathJudge(material, rules)
+        _JUDGES.insert(0, judge)
+        del _JUDGES[4:]
+        return judge
 
 
 def check_validity(certificate: x509.Certificate, at: datetime) -> None:
@@ -242,7 +281,7 @@ def check_pinned(certificate: Certificate, at: datetime) -> None:
         AxisError: one of the ``certificate.…`` codes with fault INPUT.
     """
     link = link_of(certificate.x509)
-    _check_link(link, at)
+    check_link(link, at)
     check_usage(link)
 
 
@@ -256,7 +295,12 @@ def check_usage(link: Link) -> None:
         raise AxisError("certificate.key-usage", subject=link.name, reason=_usage(link))
 
 
-def _check_link(link: Link, at: datetime) -> None:
+def check_link(link: Link, at: datetime) -> None:
+    """Check a certificate's validity, key and critical extensions, without its issuer.
+
+    Raises:
+        AxisError: one of the ``certificate.…`` codes with fault INPUT.
+    """
     check_validity(link.certificate, at)
     if link.key is None:
         raise AxisError("certificate.weak-key", got=f"that of {link.name}")

@@ -22,6 +22,7 @@ class PathRules:
     mapping_inhibited: bool = False
     for_documents: bool = True  #: the end-entity certificate must be allowed to sign documents
     check_revocation: bool = True  #: if False, a revoked certificate has a valid path too
+    accept_later_responses: bool = False  #: OCSP responses issued after the instant count too
 
 
 class PolicyTreeTooLargeError(ValueError):

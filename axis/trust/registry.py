@@ -9,6 +9,7 @@ look-up.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from copy import copy
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import StrEnum
@@ -114,7 +115,7 @@ class Registry:
         material: Material | None = None,
     ) -> None:
         self.version: Final = version
-        self.material: Final = material or Material()
+        self.material = material or Material()
         self._certificates: Final[Mapping[bytes, RegisteredCertificate]] = {
             certificate.sha256: certificate for certificate in certificates
         }
@@ -126,7 +127,13 @@ class Registry:
         self._policies: Final[Mapping[str, SystemPolicy]] = {
             policy.system_id: policy for policy in policies
         }
-        self._judge: Final[PathJudge] = judge_of(self.material)
+        self._judge: PathJudge = judge_of(self.material)
+
+    def replace_material(self, material: Material) -> Registry:
+        """Return the same registry with other trust material, without indexing it again."""
+        other = copy(self)
+        other.material, other._judge = material, judge_of(material)  # noqa: SLF001
+        return other
 
     def certificate(self, certificate_sha256: bytes) -> RegisteredCertificate | None:
         """Return a certificate, or None if it is not registered."""

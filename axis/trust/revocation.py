@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterator
+from copy import copy
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import lru_cache
@@ -90,14 +91,30 @@ class Revocation:
         self._paths = paths
         self._authorities = paths.authorities
         self._lists: dict[NormalName, list[_List]] = {}
-        for crl in material.crls:
-            read = _read(crl)
-            if read is not None:
-                self._lists.setdefault(read.issuer, []).append(read)
-        self._answers = OcspAnswers(material.answers)
+        usable = [read for read in map(_read, material.crls) if read is not None]
+        # The first list that covers a certificate decides, so an older copy must not come first.
+        for read in sorted(usable, key=lambda read: read.this_update, reverse=True):
+            self._lists.setdefault(read.issuer, []).append(read)
+        #: The usable CRLs by their SHA-256 in hexadecimal digits.
+        self.crls = {read.sha256: read.crl for read in usable}
+        self.answers = OcspAnswers(material.answers, material.stored_answers)
+
+    def copy_for(self, paths: PathJudge) -> Revocation:
+        """Return the checks for a judge whose material differs only in its stored responses."""
+        other = copy(self)
+        other._paths = paths  # noqa: SLF001
+        other.answers = self.answers.replace_stored(paths.material.stored_answers)
+        return other
 
     def check(
-        self, link: Link, issuer: Link, anchor: Link, at: datetime, busy: frozenset[bytes]
+        self,
+        link: Link,
+        issuer: Link,
+        anchor: Link,
+        at: datetime,
+        busy: frozenset[bytes],
+        *,
+        accept_later_responses: bool = False,
     ) -> Answer:
         """Return normally if a certificate was not revoked at an instant.
 
@@ -106,7 +123,13 @@ class Revocation:
             AxisError: ``certificate.revocation-unknown``: no available OCSP response or CRL gives
                 the status.
         """
-        good = self._answers.check(link, issuer, at, allow_sha1=self._authorities.is_legacy(issuer))
+        good = self.answers.check(
+            link,
+            issuer,
+            at,
+            allow_sha1=self._authorities.is_legacy(issuer),
+            accept_later=accept_later_responses,
+        )
         state = _State()
         if link.fingerprint not in busy and len(busy) < _DEPTH:
             for point in (*link.crl_points, None):
@@ -120,7 +143,7 @@ class Revocation:
                 "certificate.revocation-unknown",
                 problem="certificate.revocation-no-list",
                 subject=link.name,
-                reason="no list of its issuer is at hand",
+                reason="there is no CRL of its issuer and no current OCSP response",
             )
         return Answer(since=state.since, until=state.until, sources=tuple(state.sources))
 
@@ -328,6 +351,11 @@ def _point_names(
         (type(name), normal(name.value) if isinstance(name, x509.DirectoryName) else name.value)
         for name in full or ()
     }
+
+
+def is_supported(crl: x509.CertificateRevocationList) -> bool:
+    """Return whether a CRL has a ``nextUpdate``, and all that it needs can be processed."""
+    return _read(crl) is not None
 
 
 def _read(crl: x509.CertificateRevocationList) -> _List | None:

@@ -18,8 +18,10 @@ from axis.delivery.workdays import Workdays
 from axis.errors import AxisError
 from axis.ledger.entry import Sealer
 from axis.ledger.note import COSIGNATURE, VerifierKey
-from axis.operations.doctor.values import Verdict
+from axis.operations.doctor.proof import check_paths
+from axis.operations.doctor.values import CheckContext, Findings, Verdict
 from axis.operations.doctor.work import silent_for, worked
+from axis.sections import DoctorSettings
 from axis.services.key_files import make_notary_key
 from axis.services.ledger.signing import has_key
 from axis.settings import NotarySettings
@@ -107,6 +109,30 @@ def test_expiring_certificates_and_revocation_lists_are_found_in_time(axis: Inst
     for path in settings.path(settings.trust.crls).glob("issuing*"):
         path.unlink()
     assert codes(settings, "revocation") == ["doctor.list-absent"]
+
+
+def test_unusable_trust_files_and_invalid_paths_are_found(axis: Installation) -> None:
+    settings = axis.settings
+    assert (codes(settings, "trust-files"), codes(settings, "paths")) == ([], [])
+    issuing = settings.path(settings.trust.intermediates) / "issuing.pem"
+    issuing.write_bytes(issuing.read_bytes()[:300])
+    unreadable, foreign_list = answer_of(settings, "trust-files").troubles
+    assert (unreadable.code, unreadable.facts["path"]) == (
+        "certificate.file-unreadable",
+        str(issuing),
+    )
+    assert foreign_list.code == "certificate.file-unusable"
+    (trouble,) = answer_of(settings, "paths").troubles
+    assert (trouble.code, trouble.facts["count"]) == ("doctor.path-invalid", 4)
+    assert trouble.facts["cause_code"] == "certificate.no-issuer"
+    assert trouble.facts["cause_vi"] in trouble.refusal.text("vi")
+
+
+def test_paths_that_the_time_does_not_suffice_for_are_counted(axis: Installation) -> None:
+    findings, hurried = Findings(), replace(axis.settings, doctor=DoctorSettings(answer_s=0))
+    check_paths(CheckContext(hurried, axis.engine, now), findings)
+    (trouble,) = findings.troubles
+    assert (trouble.code, trouble.facts) == ("doctor.paths-unchecked", {"checked": 1, "total": 4})
 
 
 def test_parked_and_unannounced_deliveries_are_found(axis: Installation) -> None:

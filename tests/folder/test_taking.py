@@ -67,13 +67,13 @@ def test_what_is_for_another_is_set_aside_and_not_confirmed(
 
 
 def test_without_revocation_lists_it_is_tried_again_later(sender: Office, receiver: Office) -> None:
-    lists = receiver.home / "trust/crls"
+    lists = sender.world.anchors / "crls"
     kept = {path.name: path.read_bytes() for path in lists.iterdir()}
-    for path in lists.iterdir():
-        path.unlink()
     sender.drop("a.pdf", b"%PDF")
     sender.drop("a.toml", FORM)
     sender.send(until=lambda: bool(sender.names("sent")))
+    for path in (*lists.iterdir(), *(receiver.home / "trust/crls").iterdir()):
+        path.unlink()
 
     def told() -> bool:
         with receiver.agent.spool() as spool:

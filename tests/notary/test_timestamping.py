@@ -10,19 +10,23 @@ from pathlib import Path
 import pytest
 import sqlalchemy as sa
 from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding
 from ledger.material import sealed
 
 from axis.errors import AxisError
 from axis.ledger.entry import Sealer
 from axis.ledger.timestamp import make_request, verify_token
 from axis.services.key_files import make_notary_key
-from axis.services.ledger.timestamping import stamp
+from axis.services.ledger.timestamping import ask_authority, stamp
 from axis.settings import NotarySettings, Settings
 from axis.store import ledger
 from axis.store.checkpoints import last_checkpoint, last_timestamp, timestamp_covering
 from axis.store.engine import transaction
 from axis.testing.sandbox.tsa import DevelopmentTsa
+from axis.trust.extensions import strip_malformed_extensions
+from axis.trust.keys import write_key
 from axis.workers.notary.process import sequence_pending
+from tests.trust.authority import make, malformed
 
 AT = datetime(2026, 11, 21, 20, 0, tzinfo=UTC)
 
@@ -119,3 +123,22 @@ def test_stamps_over_something_else_or_by_somebody_else_or_repeated_are_refused(
         with pytest.raises(AxisError) as refused:
             attempt()
         assert refused.value.code == "ledger.timestamp"
+
+
+def test_an_authority_with_a_malformed_extension_is_accepted(
+    settings: Settings, tsa: DevelopmentTsa
+) -> None:
+    now = datetime.now(UTC)
+    root = make("Root", now=now, ca=True)
+    purpose = (x509.ExtendedKeyUsage([x509.ExtendedKeyUsageOID.TIME_STAMPING]), True)
+    empty = (malformed(x509.ExtensionOID.ISSUER_ALTERNATIVE_NAME), False)
+    signer = make("Time stamps", now=now, issuer=root, extensions=[purpose, empty])
+    tsa.roots.write_bytes(root.certificate.public_bytes(Encoding.PEM))
+    (tsa.folder / "tsa.pem").write_bytes(signer.certificate.public_bytes(Encoding.PEM))
+    (tsa.folder / "tsa.key").unlink()
+    write_key(tsa.folder / "tsa.key", signer.key)
+    token = ask_authority(settings, b"checkpoint")
+    stranger = make("Root", now=now, ca=True).certificate
+    with pytest.raises(AxisError) as caught:
+        verify_token(token, b"checkpoint", [stranger], repair=strip_malformed_extensions)
+    assert caught.value.code == "ledger.timestamp"

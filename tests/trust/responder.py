@@ -1,14 +1,17 @@
-"""OpenSSL's own OCSP responder on a private port, over an index that the test writes."""
+"""OCSP responders: OpenSSL's own on a private port, and one whose clock a test can set."""
 
 from __future__ import annotations
 
+import hashlib
 import subprocess
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 from pathlib import Path
 
+from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+from cryptography.x509 import ocsp
 
 from axis.testing.sandbox.ports import free_ports
 from tests.trust.authority import Made
@@ -54,3 +57,34 @@ def responding(
         process.kill()
         process.wait()
         process.stdout.close()
+
+
+class AuthorityResponder:
+    """Answers OCSP requests for several authorities; serve it as a file of a ``Site``."""
+
+    def __init__(self, *authorities: Made, now: datetime) -> None:
+        self.now = now
+        self.revoked: dict[int, datetime] = {}  #: the time of revocation by serial number
+        self.asked: list[int] = []
+        self._by_name = {
+            hashlib.sha1(made.certificate.subject.public_bytes()).digest(): made
+            for made in authorities
+        }
+
+    def __call__(self, data: bytes) -> bytes:
+        request = ocsp.load_der_ocsp_request(data)
+        self.asked.append(request.serial_number)
+        issuer, revoked = self._by_name[request.issuer_name_hash], self.revoked.get(self.asked[-1])
+        builder = ocsp.OCSPResponseBuilder().add_response_by_hash(
+            issuer_name_hash=request.issuer_name_hash,
+            issuer_key_hash=request.issuer_key_hash,
+            serial_number=request.serial_number,
+            algorithm=request.hash_algorithm,
+            cert_status=ocsp.OCSPCertStatus.REVOKED if revoked else ocsp.OCSPCertStatus.GOOD,
+            this_update=self.now,
+            next_update=self.now + timedelta(hours=3),
+            revocation_time=revoked,
+            revocation_reason=None,
+        )
+        named = builder.responder_id(ocsp.OCSPResponderEncoding.HASH, issuer.certificate)
+        return named.sign(issuer.key, hashes.SHA256()).public_bytes(Encoding.DER)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
 import sys
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
@@ -23,10 +24,13 @@ from cryptography.hazmat.primitives.serialization.pkcs12 import serialize_key_an
 import cli
 from axis.store.engine import open_engine
 from axis.store.tables import METADATA
+from axis.store.tables.trust import CERTIFICATE
 from axis.trust.certificates import read_one
+from axis.trust.file_problems import find_file_problems
 from axis.trust.keys import load_key
+from axis.trust.material import TrustFolder
 from axis.trust.pki import init_authority, issue_into, revoke, write_crls
-from tests.trust.authority import make, usage
+from tests.trust.authority import crl, make, malformed, usage
 from tests.trust.material import package
 
 Call = Callable[..., tuple[int, str, str]]
@@ -416,3 +420,77 @@ def test_a_package_is_signed_and_mended_with_a_p12_file(
     code, _, err = axis("envelope", "sign", "new.edxml", "--key", store, "--password", "falsch")
     assert (code, err.partition(":")[0]) == (1, "certificate.unreadable")
     assert axis("envelope", "sign", "new.edxml", "--key", ca / "offices/G22.key")[0] == 2
+
+
+def test_real_seals_are_registered_with_the_state_of_their_path(
+    axis: Call, shared: Path, tmp_path: Path
+) -> None:
+    government, certs = shared / "data" / "government", tmp_path / "home" / "certs"
+    seal = government / "seals" / "ministry-of-education-g1.pem"
+    if read_one(seal.read_bytes(), source="seal").not_after < datetime.now(UTC):
+        pytest.skip("the seal expired in April 2029")
+    code, _, err = axis("cert", "register", seal)
+    assert (code, "certificate.no-anchors" in err) == (0, True)
+    certs.mkdir()
+    for kind in ("anchors", "intermediates"):
+        (certs / kind).symlink_to(government / kind)
+    code, out, err = axis("cert", "register", seal, "--json")
+    (row,) = rows(out)
+    assert (code, row["path"], row["weak"], err) == (0, "unknown", True, "")
+
+
+def test_every_unusable_trust_file_is_named(axis: Call, ca: Path, tmp_path: Path) -> None:
+    now, certs = datetime.now(UTC), tmp_path / "home" / "certs"
+    for kind in ("anchors", "intermediates", "crls"):
+        shutil.copytree(ca / kind, certs / kind)
+    stranger = make("Stranger", now=now, ca=True)
+    no_end = (malformed(x509.ExtensionOID.ISSUING_DISTRIBUTION_POINT), True)
+    unusable = {
+        "intermediates/root.pem": stranger.certificate,
+        "intermediates/office.pem": make("Office", now=now).certificate,
+        "anchors/expired.pem": make("Old", now=now - timedelta(days=900), ca=True).certificate,
+        "anchors/misnamed.txt": stranger.certificate,
+        "crls/foreign.crl": crl(make("Foreign", now=now, ca=True), now=now),
+        "crls/unsupported.crl": crl(stranger, now=now, extensions=[no_end]),
+    }
+    for name, content in unusable.items():
+        (certs / name).write_bytes(content.public_bytes(Encoding.PEM))
+    (certs / "anchors/README.txt").write_text("Only roots belong here.")
+    axis("cert", "register", ca / "offices" / "G22.pem")
+    assert axis("cert", "check")[0] == 0
+    for name in ("anchors/damaged.cer", "crls/damaged.crl"):
+        (certs / name).write_bytes(b"<html>404</html>")
+    code, out, err = axis("cert", "check", "--json")
+    assert (code, rows(out)[0]["path"]) == (1, "valid")
+    assert [name for name in unusable if str(certs / name) not in err] == []
+    loaded = TrustFolder(certs / "anchors", certs / "intermediates", certs / "crls").load()
+    found = {
+        Path(str(error.facts["path"])).name: (error.code, error.facts["cause_code"])
+        for error in find_file_problems(loaded, now=now)
+    }
+    assert found == {
+        "root.pem": ("certificate.file-unusable", "certificate.root-not-trusted"),
+        "office.pem": ("certificate.file-unusable", "certificate.not-authority"),
+        "expired.pem": ("certificate.file-unusable", "certificate.expired"),
+        "misnamed.txt": ("certificate.file-unusable", "certificate.file-ignored"),
+        "foreign.crl": ("certificate.file-unusable", "certificate.list-signer-unknown"),
+        "unsupported.crl": ("certificate.file-unusable", "certificate.list-unsupported"),
+        "damaged.cer": ("certificate.file-unreadable", "certificate.other-file"),
+        "damaged.crl": ("certificate.file-unreadable", "certificate.unreadable"),
+    }
+
+
+def test_no_command_prints_an_identity_number(axis: Call, tmp_path: Path) -> None:
+    number = "001234567890"
+    subject = x509.Name([x509.NameAttribute(x509.NameOID.USER_ID, f"CCCD:{number}")])
+    person = make(subject, now=datetime.now(UTC)).certificate
+    (tmp_path / "person.pem").write_bytes(person.public_bytes(Encoding.PEM))
+    outputs = [axis("cert", "register", "person.pem")]
+    engine = open_engine(f"sqlite:///{tmp_path / 'home' / 'axis.db'}")
+    with engine.begin() as connection:  # as an earlier release stored it
+        connection.execute(CERTIFICATE.update().values(subject=subject.rfc4514_string()))
+    engine.dispose()
+    outputs += [axis("cert", word, "--json") for word in ("list", "check")]
+    for _, out, err in outputs:
+        assert "CCCD:***" in out + err
+        assert number not in out + err

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
@@ -18,30 +18,41 @@ from tests.trust.authority import Made, crl, make
 
 
 class Site:
-    """A server of files by path."""
+    """A server of files and redirects by path."""
 
     def __init__(self) -> None:
-        self.files: dict[str, bytes] = {}
+        self.files: dict[str, bytes | Callable[[bytes], bytes]] = {}
+        self.redirects: dict[str, str] = {}
+        self.requested: list[str] = []
         site = self
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self) -> None:
-                if self.path == "/elsewhere":
+                site.requested.append(self.path)
+                body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                if self.path == "/broken":
+                    self.wfile.write(
+                        b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nff\r\nx"
+                    )
+                    return
+                if self.path in site.redirects:
                     self.send_response(302)
-                    self.send_header("Location", "/list")
+                    self.send_header("Location", site.redirects[self.path])
                     self.end_headers()
                     return
                 data = site.files.get(self.path)
                 self.send_response(404 if data is None else 200)
                 self.end_headers()
-                self.wfile.write(data or b"")
+                self.wfile.write(data(body) if callable(data) else data or b"")
+
+            do_POST = do_GET  # noqa: N815
 
             def log_message(self, *_: object) -> None:
                 pass
 
         self.server = HTTPServer(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self.server.server_port}"
-        self.thread = threading.Thread(target=self.server.serve_forever)
+        self.thread = threading.Thread(target=self.server.serve_forever, args=(0.01,))
         self.thread.start()
 
     def close(self) -> None:
@@ -114,9 +125,28 @@ def test_an_address_that_fails_does_not_stop_the_others(
     site.files["/list"] = der(make("Issuing", now=now, ca=True), now)
     paths = (
         "/missing",
-        "/elsewhere",
-        "file:///etc/passwd",
+        "/broken",
+        (tmp_path / "list").as_uri(),
         f"http://127.0.0.1:{REFUSING}/",
         "/list",
     )
     assert outcomes(site, tmp_path, now, *paths) == ["failed"] * 4 + ["taken"]
+
+
+def test_redirects_are_followed_only_within_the_configured_hosts(
+    site: Site, tmp_path: Path, now: datetime
+) -> None:
+    site.files["/list"] = der(make("Issuing", now=now, ca=True), now)
+    elsewhere = f"http://localhost:{site.server.server_port}/list"  # this server by another name
+    site.redirects = {
+        "/moved": "/list",
+        "/away": elsewhere,
+        "/loop": "/loop",
+        "/file": (tmp_path / "list").as_uri(),
+    }
+    assert outcomes(site, tmp_path, now, "/moved", "/loop", "/file") == ["taken", *["failed"] * 2]
+    site.requested.clear()
+    (refused,) = fetch_lists([f"{site.url}/away"], tmp_path, now=now)
+    assert elsewhere in str(refused.refusal.facts["reason"])
+    assert site.requested == ["/away"]
+    assert outcomes(site, tmp_path, now, "/away", elsewhere) == ["taken", "taken"]

@@ -14,13 +14,14 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from axis.errors import AxisError
+from axis.services.trust_source import open_trust_source
 from axis.settings import Settings, TrustSettings
 from axis.store.alarms import alarms
 from axis.store.engine import transaction
 from axis.store.trust import bind_certificate, load_registry, register_certificate
 from axis.trust.certificates import Certificate, read_der
 from axis.trust.fetch_answers import fetch_answers
-from axis.trust.material import TrustFolder, load_folders
+from axis.trust.material import load_folders
 from axis.trust.path import judge_of
 from axis.workers.clock.upkeep import Upkeep
 from tests.ports import REFUSING
@@ -161,7 +162,6 @@ def test_a_refusal_leaves_the_answer_at_hand(world: World, responder: str) -> No
     try:
         for data in (b"\x30\x03\x0a\x01\x06", b"no answer", b"\x30" * 70_000):  # 6: unauthorized
             site.files = {"/": data}
-            site.server.RequestHandlerClass.do_POST = site.server.RequestHandlerClass.do_GET
             (answer,) = world.fetch(world.good, urls=(f"{site.url}/",), later=timedelta(minutes=40))
             assert answer.outcome == "failed"
     finally:
@@ -185,7 +185,7 @@ def test_the_clock_brings_answers_and_raises_an_alarm_while_it_cannot(
     with transaction(sqlite_engine) as connection:
         register_certificate(connection, known, at=world.now)
         bind_certificate(connection, known.sha256, "office-1", valid_from=world.now)
-    folders = TrustFolder(*(world.home / "certs" / n for n in ("anchors", "intermediates", "crls")))
+    source = open_trust_source(sqlite_engine, Settings(home=str(world.home)))
 
     def upkeep(url: str, later: timedelta = timedelta()) -> list[tuple[str, int, bool]]:
         settings = Settings(home=str(world.home), trust=TrustSettings(ocsp_urls=(url,)))
@@ -198,7 +198,7 @@ def test_the_clock_brings_answers_and_raises_an_alarm_while_it_cannot(
 
     def admitted(later: timedelta = timedelta()) -> str:
         with transaction(sqlite_engine) as connection:
-            registry = load_registry(connection, folders.current())
+            registry = load_registry(connection, source.current(connection))
         try:
             registry.admit(known.sha256, office_id="office-1", at=world.now + SECONDS + later)
         except AxisError as error:
@@ -226,7 +226,8 @@ def test_the_clock_brings_lists_too(world: World, sqlite_engine: sa.Engine) -> N
         assert upkeep.fetch_revocation_lists() == 1
     finally:
         site.close()
-    assert world.judge(world.good) == "valid"
+    material = open_trust_source(sqlite_engine, settings).current()
+    assert judge_of(material).judge(certificate(world.good), world.now).sources
     with transaction(sqlite_engine) as connection:
         (alarm,) = alarms(connection)
     assert (alarm.code, alarm.subject) == ("certificate.list-not-fetched", urls[1])

@@ -7,22 +7,30 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
+import sqlalchemy as sa
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import ExtensionOID, NameOID
 
+from adapters.client.trust import Trust
+from axis.delivery.admission.admit import admit
 from axis.envelope.limits import Limits
 from axis.errors import AxisError
+from axis.services.certificates import register_certificate
 from axis.trust.certificates import load_certificate, read_der, read_one, subject_of
 from axis.trust.examine.explain import Outcome, explain
+from axis.trust.examine.inspect import inspect
 from axis.trust.links import link_of
 from axis.trust.material import G1_FINGERPRINTS, Material, load_material
 from axis.trust.ocsp import OcspAnswers, read_answers
 from axis.trust.path import PathJudge
 from axis.trust.policies import PathRules
 from axis.trust.sign import sign, signer_of
+from axis.trust.values import Weakness
+from tests.relay import papers
+from tests.relay.installation import build
 from tests.trust.authority import Made, crl, make, malformed, name, resign_with_sha1, with_sha1
 from tests.trust.material import package
 
@@ -174,6 +182,27 @@ def test_a_package_under_a_legacy_authority_passes_every_verifier(g1: FirstGener
     body = sign(package(), signer_of(g1.office.key, certificate))
     report = explain(body, at=g1.now, limits=Limits(), material=g1.material)
     assert {step.outcome for step in report.steps} == {Outcome.PASSED}
+
+
+def test_the_axis_and_the_receiver_mark_such_a_package_as_weak(
+    g1: FirstGeneration, tmp_path: Path, sqlite_engine: sa.Engine
+) -> None:
+    axis = build(tmp_path, sqlite_engine, "amqp://unused.invalid", now=g1.now, authority="G1")
+    certificate = read_der(g1.office.certificate.public_bytes(Encoding.DER))
+    register_certificate(
+        axis.engine, certificate, office=papers.G22, valid_from=None, valid_to=None, now=g1.now
+    )
+    body = sign(papers.package(papers.document(1)), signer_of(g1.office.key, certificate))
+    reference = axis.make_worker().reference.current()
+    admission = admit(
+        inspect(body, limits=Limits(), second_opinion=True),
+        system_id="vpcp",
+        directory=reference.directory,
+        registry=reference.registry.replace_material(g1.material),
+        now=g1.now,
+    )
+    _, signature = Trust(anchors=g1.material).open(body, at=g1.now)
+    assert admission.weak is signature.weak is Weakness.AUTHORITY
 
 
 def test_an_authority_with_a_malformed_extension_is_not_taken_for_the_owner(

@@ -15,7 +15,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 from axis.errors import AxisError
 from axis.trust.links import link_of
 from axis.trust.material import Material, load_material
-from axis.trust.ocsp import read_answers
+from axis.trust.ocsp import OcspAnswers, read_answers
 from axis.trust.path import PathJudge
 from axis.trust.policies import PathRules
 from tests.trust.authority import Made, crl, make
@@ -187,3 +187,22 @@ def test_a_certificate_with_an_extension_twice_leads_nowhere(now: datetime) -> N
     with pytest.raises(AxisError) as caught:
         link_of(x509.load_der_x509_certificate(twice))
     assert caught.value.code == "certificate.no-path"
+
+
+def test_a_later_response_decides_about_an_earlier_instant_only_on_request(world: World) -> None:
+    office, issuer = link_of(world.office.certificate), link_of(world.issuing.certificate)
+
+    def check(response: bytes, at: datetime, *, accept_later: bool = True) -> bool:
+        answers = OcspAnswers(read_answers(response, source="test"))
+        return answers.check(office, issuer, at, accept_later=accept_later) is not None
+
+    later = {"since": 5 * HOUR, "until": 8 * HOUR}
+    assert check(world.answer(**later), world.now)
+    assert not check(world.answer(**later), world.now, accept_later=False)
+    revoked = world.answer(ocsp.OCSPCertStatus.REVOKED, **later)
+    assert check(revoked, world.now - 2 * HOUR)
+    with pytest.raises(AxisError) as caught:
+        check(revoked, world.now - HOUR)
+    assert caught.value.code == "certificate.revoked"
+    after_expiry = world.answer(since=timedelta(days=400), until=timedelta(days=401))
+    assert not check(after_expiry, world.now)

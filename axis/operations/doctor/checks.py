@@ -179,6 +179,23 @@ ALL: Final = (
         needs=_DB,
     ),
     Check(
+        name="trust-files",
+        look=proof.check_trust_files,
+        en="every file of trust anchors, intermediates and revocation data can be used",
+        vi="mọi tệp chứng thư gốc, chứng thư trung gian và dữ liệu thu hồi đều dùng được",
+        why_en="an unreadable file stops the relay, and an unusable authority fails its offices",
+        why_vi="tệp không đọc được làm dừng việc chuyển tiếp; nơi cấp lỗi khiến văn bản bị từ chối",
+    ),
+    Check(
+        name="paths",
+        look=proof.check_paths,
+        en="every registered certificate has a valid path to a trust anchor",
+        vi="mọi chứng thư đã đăng ký đều có đường dẫn tin cậy hợp lệ đến chứng thư gốc",
+        why_en="packages that are signed with a certificate without a valid path are not accepted",
+        why_vi="gói tin ký bằng chứng thư không có đường dẫn hợp lệ sẽ không được tiếp nhận",
+        needs=_DB,
+    ),
+    Check(
         name="tokens",
         look=proof.tokens,
         en="tokens that end without a successor",

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import time
 from collections import defaultdict
 from datetime import UTC, datetime, timedelta
+from functools import lru_cache
+from itertools import islice, zip_longest
 from operator import itemgetter
 from pathlib import Path
 from typing import Final
 
+import sqlalchemy as sa
 from cryptography import x509
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.x509.ocsp import OCSPCertStatus
@@ -15,23 +19,28 @@ from cryptography.x509.ocsp import OCSPCertStatus
 from axis.directory.values import SystemState
 from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, Findings
+from axis.services.certificates import PathChecker
 from axis.services.ledger.cosigning import parse_witness
 from axis.services.ledger.witness_monitor import demand_cosigned
+from axis.services.trust_source import TrustSource
 from axis.store.access import list_tokens
 from axis.store.checkpoints import cosigned_size, first_checkpoint_above
 from axis.store.checks import unsigned
 from axis.store.engine import transaction
 from axis.store.ledger import latest_log
 from axis.store.lock import is_held
+from axis.store.revocation import list_answered
 from axis.store.systems import system_states
 from axis.store.trust import list_certificates
-from axis.trust.certificates import holder_of, read_all
-from axis.trust.material import Material, load_folders
+from axis.trust.certificates import holder_of, issuer_of, read_all, subject_of
+from axis.trust.file_problems import find_file_problems
+from axis.trust.material import TrustFolder
 from axis.trust.registry import CertificateState, RegisteredCertificate
 
 _DAY: Final = timedelta(days=1)
 #: The most certificates to report singly; ``axis cert expiring`` lists all.
 _MOST: Final = 50
+_PATHS_SHARE: Final = 0.3  #: the share of the doctor's time in which paths are validated
 
 
 def certificates(context: CheckContext, findings: Findings) -> None:
@@ -109,9 +118,10 @@ def _counts(certificate: RegisteredCertificate, now: datetime) -> bool:
 
 def _of_files(context: CheckContext) -> list[tuple[str, str, datetime]]:
     settings = context.settings
+    material = _source(context).folder.load().material
     certificates = [
-        (certificate.subject.rfc4514_string(), _named(certificate), certificate.not_valid_after_utc)
-        for certificate in (*_material(context).anchors, *_material(context).intermediates)
+        (subject_of(certificate), _named(certificate), certificate.not_valid_after_utc)
+        for certificate in (*material.anchors, *material.intermediates)
     ]
     for name, key in (
         (settings.gateway.tls_certificate, "[gateway] tls_certificate"),
@@ -121,7 +131,7 @@ def _of_files(context: CheckContext) -> list[tuple[str, str, datetime]]:
         if name and path.is_file():
             chain = read_all(path.read_bytes(), source=str(path))
             certificates += [
-                (certificate.subject.rfc4514_string(), key, certificate.not_valid_after_utc)
+                (subject_of(certificate), key, certificate.not_valid_after_utc)
                 for certificate in chain[:1]
             ]
     return certificates
@@ -131,24 +141,79 @@ def _named(certificate: x509.Certificate) -> str:
     return f"sha256:{certificate.fingerprint(SHA256()).hex()[:12]}"
 
 
-def _material(context: CheckContext) -> Material:
-    trust = context.settings.trust
-    return load_folders(
-        context.settings.path(trust.anchors),
-        context.settings.path(trust.intermediates),
-        context.settings.path(trust.crls),
+@lru_cache(maxsize=1)
+def _open_source(engine: sa.Engine, folders: tuple[Path, Path, Path]) -> TrustSource:
+    """Return the same source in every round of the alerts, so that valid paths stay cached."""
+    return TrustSource(engine, TrustFolder(*folders))
+
+
+def _source(context: CheckContext) -> TrustSource:
+    path, trust = context.settings.path, context.settings.trust
+    folders = path(trust.anchors), path(trust.intermediates), path(trust.crls)
+    return _open_source(context.engine, folders)
+
+
+def check_trust_files(context: CheckContext, findings: Findings) -> None:
+    """Every file in the trust folders can be used."""
+    loaded = _source(context).folder.load()
+    findings.note(
+        anchors=len(loaded.material.anchors), intermediates=len(loaded.material.intermediates)
     )
+    for problem in find_file_problems(loaded, now=context.now()):
+        findings.add(problem)
+
+
+def check_paths(context: CheckContext, findings: Findings) -> None:
+    """Every certificate that signs for an office has a valid path, including revocation.
+
+    Certificates with the same issuer and cause are one finding. If the time does not suffice for
+    all, each issuer is still covered, because the issuers take turns.
+    """
+    now = context.now()
+    deadline = time.monotonic() + context.settings.doctor.answer_s * _PATHS_SHARE
+    by_issuer: dict[str, list[RegisteredCertificate]] = defaultdict(list)
+    with transaction(context.engine) as connection:
+        for certificate in list_certificates(connection):
+            if _counts(certificate, now) and certificate.state(now) is CertificateState.ACTIVE:
+                by_issuer[certificate.issuer].append(certificate)
+    checker = PathChecker(_source(context), now=now)
+    failed: dict[tuple[str, str], list[tuple[RegisteredCertificate, AxisError]]] = defaultdict(list)
+    checked = weak = 0
+    for turn in zip_longest(*by_issuer.values()):
+        for certificate in filter(None, turn):
+            status = checker.check_path(certificate.der)
+            checked, weak = checked + 1, weak + status.weak
+            if status.error is not None:
+                cause = str(status.error.facts.get("problem") or status.error.code)
+                failed[certificate.issuer, cause].append((certificate, status.error))
+        if time.monotonic() > deadline:
+            break
+    total = sum(map(len, by_issuer.values()))
+    findings.note(checked=checked, weak=weak)
+    for (issuer, cause), group in islice(failed.items(), _MOST):
+        first, error = group[0]
+        findings.add(
+            AxisError(
+                "doctor.path-invalid",
+                count=len(group),
+                name=f"sha256:{first.sha256.hex()[:12]}",
+                mark=f"{cause} {holder_of(issuer)}",
+                **error.describe_cause(),
+            )
+        )
+    if checked < total:
+        findings.add(AxisError("doctor.paths-unchecked", checked=checked, total=total))
 
 
 def lists(context: CheckContext, findings: Findings) -> None:
     """There is a current revocation list, or OCSP answers, for every authority in use."""
     now = context.now()
     soon = now + timedelta(hours=context.settings.doctor.list_hours)
-    material = _material(context)
+    material = _source(context).current(skip_unreadable=True)
     newest: dict[str, datetime] = {}
     for crl in material.crls:
         if crl.next_update_utc is not None:
-            issuer = crl.issuer.rfc4514_string()
+            issuer = issuer_of(crl)
             newest[issuer] = max(newest.get(issuer, crl.next_update_utc), crl.next_update_utc)
     answered = {
         answer.single.serial_number
@@ -162,11 +227,16 @@ def lists(context: CheckContext, findings: Findings) -> None:
             for certificate in list_certificates(connection)
             if _counts(certificate, now)
         ]
+        stored = list_answered(connection, at=now)
     asked: dict[str, set[int]] = defaultdict(set)
     for registered in known:
-        certificate = x509.load_der_x509_certificate(registered.der)
-        asked[certificate.issuer.rfc4514_string()].add(certificate.serial_number)
-    findings.note(lists=len(material.crls), answers=len(material.answers), issuers=len(asked))
+        serial = int(registered.serial, 16)
+        # Responders are not asked about expired certificates, which another check reports.
+        if registered.sha256 in stored or registered.not_after < now:
+            answered.add(serial)
+        asked[registered.issuer].add(serial)
+    answers = len(material.answers) + len(stored)
+    findings.note(lists=len(material.crls), answers=answers, issuers=len(asked))
     for issuer, serials in asked.items():
         if serials <= answered:
             continue  # OCSP covers each of its certificates

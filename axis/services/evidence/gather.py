@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 from collections.abc import Callable, Iterable
 from datetime import datetime
@@ -21,13 +22,17 @@ from axis.services.ledger.receipts import Receipt, ReceiptSource
 from axis.services.ledger.signing import signer_of as log_signer
 from axis.services.ledger.timestamping import ask_authority, roots_of
 from axis.services.trace.gather import DocumentHistory, gather_one
+from axis.services.trust_source import open_trust_source
+from axis.services.trust_statement import collect_responses
 from axis.settings import Settings
 from axis.store.bodies import Bodies, open_bodies
 from axis.store.checkpoints import last_checkpoint, timestamp_covering
 from axis.store.engine import transaction
+from axis.store.revocation import find_crl, list_crl_versions
 from axis.store.trust import find_certificate
 from axis.trust.certificates import read_der, read_one
 from axis.trust.keys import load_key
+from axis.trust.path import judge_of
 from axis.trust.sign import Signer, signer_of
 
 #: Most bytes of separately uploaded attachments in one container.
@@ -155,14 +160,21 @@ def _trust(
     if settings.notary.tsa_url:
         roots = b"".join(root.public_bytes(Encoding.PEM) for root in roots_of(settings))
         files["trust/tsa-roots.pem"] = roots
+    judge = judge_of(open_trust_source(engine, settings).current(skip_unreadable=True))
     with transaction(engine) as connection:
         for digest in sorted({p.certificate for p in history.packages if p.certificate}):
             try:
                 der = find_certificate(connection, digest.hex()).der
             except AxisError:
                 continue  # the package itself contains the certificate
-            pem = read_der(der).x509.public_bytes(Encoding.PEM)
+            certificate = read_der(der).x509
+            for about, response in collect_responses(judge, certificate).items():
+                files[f"trust/crls/{about[:16]}.ors"] = response
+            pem = certificate.public_bytes(Encoding.PEM)
             files[f"trust/certificates/{digest.hex()[:16]}.pem"] = pem
+        for url in list_crl_versions(connection):
+            if crl := find_crl(connection, url):
+                files[f"trust/crls/{hashlib.sha256(crl).hexdigest()[:16]}.crl"] = crl
     for kind in ("anchors", "intermediates", "crls"):
         folder: Path = settings.path(getattr(settings.trust, kind))
         for path in sorted(folder.glob("*")) if folder.is_dir() else ():

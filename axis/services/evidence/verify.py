@@ -22,6 +22,7 @@ from axis.ledger.timestamp import verify_token
 from axis.services.evidence.container import MANIFEST, SIGNATURES, read_container
 from axis.services.evidence.xades import DS
 from axis.trust.certificates import subject_of
+from axis.trust.extensions import strip_malformed_extensions
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -94,7 +95,7 @@ def verify_evidence(
     # 5. Each time stamp, with its checkpoint.
     roots = list(tsa_roots)
     stamped = {
-        name: verify_token(file, _beside(files, name), roots)
+        name: verify_token(file, _beside(files, name), roots, repair=strip_malformed_extensions)
         for name, file in files.items()
         if roots and name.endswith(".tsr")
     }

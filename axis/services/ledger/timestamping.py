@@ -21,6 +21,7 @@ from axis.ledger.timestamp import make_request, verify_token
 from axis.settings import Settings
 from axis.store.checkpoints import Timestamp, add_timestamp, last_checkpoint, last_timestamp
 from axis.store.engine import transaction
+from axis.trust.extensions import strip_malformed_extensions
 from axis.trust.fetch import refusals_closed
 
 _LOG: Final = logging.getLogger(__name__)
@@ -78,7 +79,9 @@ def ask_authority(settings: Settings, content: bytes) -> bytes:
     """
     request = make_request(content)
     answer = _post(settings.notary.tsa_url, request.body)
-    verify_token(answer, content, roots_of(settings), nonce=request.nonce)
+    verify_token(
+        answer, content, roots_of(settings), nonce=request.nonce, repair=strip_malformed_extensions
+    )
     return answer
 
 

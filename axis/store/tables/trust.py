@@ -1,4 +1,4 @@
-"""Tables for certificates, the offices they may sign for, and signature policies."""
+"""Tables for certificates, the offices they may sign for, revocation and signature policies."""
 
 from __future__ import annotations
 
@@ -42,6 +42,39 @@ CERTIFICATE_BINDING = sa.Table(
     sa.Column("valid_to", Instant),
     sa.UniqueConstraint("certificate_sha256", "office_id", "valid_from"),
     sa.CheckConstraint("valid_to is null or valid_from < valid_to", name="validity"),
+)
+
+#: One row. A writer raises a counter first, which locks the row, so versions commit in order.
+REVOCATION_VERSION = sa.Table(
+    "revocation_version",
+    METADATA,
+    sa.Column("id", sa.SmallInteger, primary_key=True, autoincrement=False),
+    sa.Column("crls", sa.BigInteger, nullable=False),
+    sa.Column("responses", sa.BigInteger, nullable=False),
+    sa.CheckConstraint("id = 1", name="one_row"),
+)
+
+#: The newest CRL from each configured URL.
+REVOCATION_LIST = sa.Table(
+    "revocation_list",
+    METADATA,
+    sa.Column("url", sa.Text, primary_key=True),
+    sa.Column("version", sa.BigInteger, nullable=False),
+    sa.Column("next_update", Instant, nullable=False),
+    sa.Column("der", sa.LargeBinary, nullable=False),
+)
+
+#: The newest OCSP response about each certificate, whether it is registered or not.
+OCSP_RESPONSE = sa.Table(
+    "ocsp_response",
+    METADATA,
+    sa.Column("certificate_sha256", Digest, primary_key=True),
+    sa.Column("serial", sa.Text, nullable=False),  # hexadecimal
+    sa.Column("version", sa.BigInteger, nullable=False, index=True),
+    sa.Column("this_update", Instant, nullable=False),
+    sa.Column("next_update", Instant, nullable=False),
+    sa.Column("refresh_at", Instant, nullable=False),
+    sa.Column("der", sa.LargeBinary, nullable=False),
 )
 
 #: Exceptions for weak signatures, which expire; a system without a row must sign strictly.

@@ -37,7 +37,7 @@ from axis.workers.clock.follow import Follower
 from axis.workers.clock.notify import Notifier, systems_to_notify
 from axis.workers.clock.reports import ReportScheduler
 from axis.workers.clock.unjudged import LOOK_EVERY, Resubmission
-from axis.workers.clock.upkeep import Upkeep
+from axis.workers.clock.upkeep import OCSP_EVERY_S, Upkeep
 from axis.workers.process import run_until_signal
 
 log = logging.getLogger(__name__)
@@ -97,6 +97,9 @@ class Clock:
             await asyncio.to_thread(close_days, self._engine, self._sealer, now=self._clock())
             await asyncio.to_thread(upkeep.round)
 
+        async def fetch_responses() -> None:
+            await asyncio.to_thread(upkeep.fetch_ocsp_answers)
+
         async def index_and_count() -> None:
             await asyncio.to_thread(follower.round)
 
@@ -107,6 +110,9 @@ class Clock:
 
         works = [
             _repeat("upkeep", maintain, every_s=settings.trust.fetch_every_s),
+            _repeat(
+                "OCSP", fetch_responses, every_s=min(OCSP_EVERY_S, settings.trust.fetch_every_s)
+            ),
             _repeat("search and counts", index_and_count, every_s=settings.clock.interval_s),
             _repeat("reports", write_reports, every_s=settings.reports.every_s),
         ]

@@ -9,85 +9,92 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
-from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
+from typing import Final
 
 import sqlalchemy as sa
 
-from axis.errors import AxisError, Refusal
+from axis.errors import Refusal
+from axis.services import revocation
 from axis.services.attachments.collect import Collected, collect
+from axis.services.trust_source import open_trust_source
 from axis.settings import Settings
-from axis.store.alarms import end_alarms, raise_alarm
+from axis.store.alarms import alarms, end_alarms, raise_alarm
 from axis.store.bodies import open_bodies
 from axis.store.engine import transaction
-from axis.store.trust import list_certificates
-from axis.trust.certificates import Certificate, read_der
-from axis.trust.fetch import fetch_lists
-from axis.trust.fetch_answers import fetch_answers
-from axis.trust.material import load_folders
-from axis.trust.registry import CertificateState
 
 log = logging.getLogger(__name__)
 
+#: How often OCSP responses that are due are fetched. Real responses last only a few hours, and a
+#: newly registered certificate cannot sign until it has one.
+OCSP_EVERY_S: Final = 60.0
+_NO_RESPONSE: Final = "certificate.answer-not-fetched"
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+
 class Upkeep:
-    """Maintenance that is due about every hour."""
+    """Periodic maintenance that may take a long time."""
 
-    engine: sa.Engine
-    settings: Settings
-    clock: Callable[[], datetime]
+    def __init__(
+        self, *, engine: sa.Engine, settings: Settings, clock: Callable[[], datetime]
+    ) -> None:
+        self.engine = engine
+        self.settings = settings
+        self.clock = clock
+        self._trust = open_trust_source(engine, settings)
+        #: For each certificate without a good response: the last delay (s) and the next attempt.
+        self._retries: dict[bytes, tuple[float, datetime]] = {}
 
     def round(self) -> None:
-        """Do all maintenance once; the next round repeats what fails.
+        """Do the hourly maintenance once; the next round repeats what fails.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
         """
         self.fetch_revocation_lists()
-        self.fetch_ocsp_answers()
+        revocation.delete_expired(self._trust, self.settings, now=self.clock())
         self.collect()
 
     def fetch_revocation_lists(self) -> int:
         """Fetch the revocation lists named in the settings; return how many were stored."""
-        trust = self.settings.trust
-        if not trust.crl_urls:
+        if not self.settings.trust.crl_urls:
             return 0
-        results = list(
-            fetch_lists(trust.crl_urls, self.settings.path(trust.crls), now=self.clock())
-        )
+        results = list(revocation.fetch_crls(self._trust, self.settings, now=self.clock()))
         failed = {result.url: result.refusal for result in results if result.refusal is not None}
         fetched = [result.url for result in results if result.refusal is None]
         self._update_alarms("certificate.list-not-fetched", failed, fetched)
         return sum(result.outcome == "taken" for result in results)
 
     def fetch_ocsp_answers(self) -> int:
-        """Fetch OCSP responses for the active certificates; return how many were asked for."""
-        trust = self.settings.trust
-        if not trust.ocsp_urls:
+        """Fetch the OCSP responses that are due; return how many certificates were queried.
+
+        After a failure the delay for that certificate doubles, up to ``[trust] fetch_every_s``.
+        """
+        if not self.settings.trust.ocsp_urls:
             return 0
         now = self.clock()
-        crls = self.settings.path(trust.crls)
-        material = load_folders(
-            self.settings.path(trust.anchors), self.settings.path(trust.intermediates), crls
+        waiting = {sha256 for sha256, (_, at) in self._retries.items() if now < at}
+        results = revocation.fetch_ocsp_responses(
+            self._trust,
+            self.settings,
+            revocation.list_certificates_in_use(self._trust, now=now, only_due=True),
+            skip=waiting.__contains__,
+            clock=self.clock,
         )
-        results = list(
-            fetch_answers(
-                self._certificates(now),
-                (*material.intermediates, *material.anchors),
-                trust.ocsp_urls,
-                crls,
-                clock=self.clock,
-            )
-        )
+        for result in results:
+            delay_s, _ = self._retries.pop(result.sha256, (OCSP_EVERY_S / 2, now))
+            if result.outcome in ("failed", "revoked"):
+                delay_s = min(2 * delay_s, self.settings.trust.fetch_every_s)
+                self._retries[result.sha256] = delay_s, now + timedelta(seconds=delay_s)
+            if result.outcome == "revoked":
+                log.warning("a certificate was revoked", extra={"sha256": result.sha256.hex()})
         failed = {
             _name(result.sha256): result.refusal for result in results if result.refusal is not None
         }
-        fetched = [_name(result.sha256) for result in results if result.refusal is None]
-        self._update_alarms("certificate.answer-not-fetched", failed, fetched)
-        for result in results:
-            if result.outcome == "revoked":
-                log.warning("a certificate was revoked", extra={"sha256": result.sha256.hex()})
+        # An alarm also ends if another process fetched the response, or none is needed any more.
+        with transaction(self.engine) as connection:
+            raised = {alarm.subject for alarm in alarms(connection) if alarm.code == _NO_RESPONSE}
+        ended = raised - failed.keys() - set(map(_name, waiting))
+        self._update_alarms(_NO_RESPONSE, failed, sorted(ended))
         return sum(result.outcome != "fresh" for result in results)
 
     def collect(self) -> Collected:
@@ -98,20 +105,6 @@ class Upkeep:
             self.settings.parts,
             now=self.clock(),
         )
-
-    def _certificates(self, now: datetime) -> list[Certificate]:
-        with transaction(self.engine) as connection:
-            known = list_certificates(connection)
-        certificates = []
-        for certificate in known:
-            if certificate.state(now) is CertificateState.ACTIVE and any(
-                b.holds(now) for b in certificate.bindings
-            ):
-                try:
-                    certificates.append(read_der(certificate.der))
-                except AxisError as error:
-                    log.warning("a certificate cannot be read", extra={"code": error.code})
-        return certificates
 
     def _update_alarms(self, code: str, failed: dict[str, Refusal], fetched: list[str]) -> None:
         now = self.clock()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from dataclasses import replace
 from datetime import timedelta
 
 import sqlalchemy as sa
@@ -12,6 +13,7 @@ from axis.directory.snapshot import Directory
 from axis.directory.values import QUEUED
 from axis.envelope.limits import Limits
 from axis.envelope.types.registry import TypeRegistry
+from axis.services.trust_source import TrustSource
 from axis.store.directory import directory_version, load_directory, refresh_directory
 from axis.store.directory_groups import load_groups
 from axis.store.engine import reading, reference_versions, transaction
@@ -22,7 +24,7 @@ from axis.workers.relay.judge import Reference
 
 
 class ReferenceSource:
-    """Reloads directory, certificate registry, message types and trust files by their versions."""
+    """Reloads directory, certificates, message types and trust material by their versions."""
 
     def __init__(
         self,
@@ -35,27 +37,30 @@ class ReferenceSource:
     ) -> None:
         self._engine = engine
         self._limits = limits
-        self._trust = trust
+        self._trust = TrustSource(engine, trust)
         self._policy = policy
         self._grace = grace
         self._reference: Reference | None = None
-        self._versions: tuple[int, int, int, int] | None = None
+        self._versions: tuple[int, int, int] | None = None
         self._queued: frozenset[str] = frozenset()
         self._lock = threading.Lock()
 
     def current(self) -> Reference:
-        """Return the data in force now; costs one query for the versions.
+        """Return the data in force now; costs two queries for the versions.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
         """
         with self._lock:
-            material = self._trust.current()
             with reading(self._engine) as connection:
-                versions = (*reference_versions(connection), id(material))
+                versions = reference_versions(connection)
+                material = self._trust.current(connection)
             if self._reference is None or versions != self._versions:
                 self._renew(material)
                 assert self._reference is not None  # noqa: S101  it was made a line before
+            elif self._reference.registry.material is not material:
+                registry = self._reference.registry.replace_material(material)
+                self._reference = replace(self._reference, registry=registry)
             return self._reference
 
     def _renew(self, material: Material) -> None:
@@ -64,7 +69,6 @@ class ReferenceSource:
                 directory_version(connection),
                 registry_version(connection),
                 types_version(connection),
-                id(material),
             )
             self._reference = Reference(
                 directory=self._directory(connection),

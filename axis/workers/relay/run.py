@@ -10,8 +10,8 @@ from typing import Final
 from axis.delivery.admission.policy import parse_policy
 from axis.envelope.limits import Limits
 from axis.services.opening import open_bodies, open_checked_database, open_sealer
+from axis.services.trust_source import open_trust_folder
 from axis.settings import Settings
-from axis.trust.material import TrustFolder
 from axis.workers.process import run_until_signal
 from axis.workers.relay.batches import Outcome
 from axis.workers.relay.examiners import Examiners
@@ -41,11 +41,7 @@ def open_worker(settings: Settings, *, told: Callable[[Outcome], None] | None = 
         reference=ReferenceSource(
             engine,
             limits=limits,
-            trust=TrustFolder(
-                settings.path(settings.trust.anchors),
-                settings.path(settings.trust.intermediates),
-                settings.path(settings.trust.crls),
-            ),
+            trust=open_trust_folder(settings),
             policy=parse_policy(settings.policy.rules),
             grace=timedelta(days=settings.directory.grace_days),
         ),

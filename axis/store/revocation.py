@@ -1,0 +1,134 @@
+"""Store CRLs and OCSP responses with versions, so that readers load only what has changed."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from datetime import datetime
+from typing import Final, NamedTuple
+
+import sqlalchemy as sa
+
+from axis.store.bulk import upsert
+from axis.store.tables.trust import CERTIFICATE, OCSP_RESPONSE, REVOCATION_LIST, REVOCATION_VERSION
+from axis.trust.fetch_answers import VerifiedResponse
+
+# These statements are built once, because a relay may run them for every batch.
+_VERSIONS: Final = sa.select(REVOCATION_VERSION.c.crls, REVOCATION_VERSION.c.responses)
+_NEW_RESPONSES: Final = sa.select(
+    OCSP_RESPONSE.c.serial, OCSP_RESPONSE.c.certificate_sha256, OCSP_RESPONSE.c.der
+).where(OCSP_RESPONSE.c.version > sa.bindparam("after"))
+
+
+class RevocationVersions(NamedTuple):
+    """Counters that rise with every stored CRL and every stored OCSP response."""
+
+    crls: int = 0
+    responses: int = 0
+
+
+def read_versions(connection: sa.Connection) -> RevocationVersions:
+    """Return the current versions."""
+    return RevocationVersions(*connection.execute(_VERSIONS).first() or ())
+
+
+def list_crl_versions(connection: sa.Connection) -> dict[str, int]:
+    """Return the version of each stored CRL by its URL."""
+    rows = connection.execute(sa.select(REVOCATION_LIST.c.url, REVOCATION_LIST.c.version))
+    return {row.url: row.version for row in rows}
+
+
+def find_crl(connection: sa.Connection, url: str) -> bytes | None:
+    """Return the stored CRL from a URL, in DER."""
+    der: bytes | None = connection.scalar(
+        sa.select(REVOCATION_LIST.c.der).where(REVOCATION_LIST.c.url == url)
+    )
+    return der
+
+
+def save_crl(connection: sa.Connection, url: str, der: bytes, *, next_update: datetime) -> None:
+    """Store a CRL in place of the previous one from its URL."""
+    values = {"der": der, "next_update": next_update, "version": _raise_version(connection, "crls")}
+    new = upsert(connection, REVOCATION_LIST).values(url=url, **values)
+    connection.execute(new.on_conflict_do_update(index_elements=["url"], set_=values))
+
+
+def delete_expired_crls(connection: sa.Connection, keep: Collection[str], *, now: datetime) -> None:
+    """Delete the expired CRLs, except those from the URLs in ``keep``."""
+    expired = sa.and_(REVOCATION_LIST.c.next_update < now, REVOCATION_LIST.c.url.not_in(keep))
+    if connection.scalar(sa.select(sa.exists().where(expired))):
+        _raise_version(connection, "crls")
+        connection.execute(sa.delete(REVOCATION_LIST).where(expired))
+
+
+def list_responses(connection: sa.Connection, *, after: int) -> Iterator[tuple[int, bytes, bytes]]:
+    """Yield the serial number, certificate digest and DER of the responses after a version."""
+    for serial, sha256, der in connection.execute(_NEW_RESPONSES, {"after": after}):
+        yield int(serial, 16), sha256, der
+
+
+def find_response(connection: sa.Connection, certificate_sha256: bytes) -> bytes | None:
+    """Return the stored response about a certificate, in DER."""
+    about = OCSP_RESPONSE.c.certificate_sha256 == certificate_sha256
+    der: bytes | None = connection.scalar(sa.select(OCSP_RESPONSE.c.der).where(about))
+    return der
+
+
+def list_answered(connection: sa.Connection, *, at: datetime) -> set[bytes]:
+    """Return the digests of the certificates whose response is valid at an instant."""
+    query = sa.select(OCSP_RESPONSE.c.certificate_sha256).where(OCSP_RESPONSE.c.next_update >= at)
+    return set(connection.scalars(query))
+
+
+def list_fresh(connection: sa.Connection, *, at: datetime) -> set[bytes]:
+    """Return the digests of the certificates whose response needs no renewal at an instant."""
+    query = sa.select(OCSP_RESPONSE.c.certificate_sha256).where(OCSP_RESPONSE.c.refresh_at > at)
+    return set(connection.scalars(query))
+
+
+def save_response(connection: sa.Connection, response: VerifiedResponse) -> None:
+    """Store a response, unless another process has stored a newer one about its certificate."""
+    values = {
+        "der": response.der,
+        "this_update": response.this_update,
+        "next_update": response.next_update,
+        "refresh_at": response.refresh_at,
+        "version": _raise_version(connection, "responses"),
+    }
+    new = upsert(connection, OCSP_RESPONSE).values(
+        certificate_sha256=response.link.fingerprint,
+        serial=f"{response.link.certificate.serial_number:x}",
+        **values,
+    )
+    connection.execute(
+        new.on_conflict_do_update(
+            index_elements=["certificate_sha256"],
+            set_=values,
+            where=OCSP_RESPONSE.c.this_update <= response.this_update,
+        )
+    )
+
+
+def delete_expired_responses(connection: sa.Connection, *, before: datetime) -> None:
+    """Delete the responses that expired before an instant, except about registered certificates.
+
+    A receiver may still need the last response about a registered certificate for an old package.
+    """
+    connection.execute(
+        sa.delete(OCSP_RESPONSE).where(
+            OCSP_RESPONSE.c.next_update < before,
+            ~sa.exists().where(CERTIFICATE.c.sha256 == OCSP_RESPONSE.c.certificate_sha256),
+        )
+    )
+
+
+def _raise_version(connection: sa.Connection, counter: str) -> int:
+    """Raise a counter and return it; its row stays locked until the transaction ends."""
+    column = REVOCATION_VERSION.c[counter]
+    first = upsert(connection, REVOCATION_VERSION).values(
+        {"id": 1, "crls": 0, "responses": 0, counter: 1}
+    )
+    connection.execute(
+        first.on_conflict_do_update(index_elements=["id"], set_={counter: column + 1})
+    )
+    version: int = connection.execute(sa.select(column)).scalar_one()
+    return version

@@ -1,0 +1,73 @@
+"""Find the files in the trust folders that cannot be used, and say why."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from datetime import datetime
+from pathlib import Path
+
+from cryptography import x509
+
+from axis.errors import AxisError, error_of
+from axis.trust.certificates import read_all
+from axis.trust.links import link_of
+from axis.trust.material import LoadedFolders, TrustFile, read_crl, read_trust_file
+from axis.trust.ocsp import read_answers
+from axis.trust.path import PathJudge, check_link
+from axis.trust.policies import PathRules
+from axis.trust.revocation import is_supported
+
+
+def find_file_problems(loaded: LoadedFolders, *, now: datetime) -> Iterator[AxisError]:
+    """Yield an error for each unreadable file, and for each unusable item in the other files.
+
+    The freshness of revocation data is not checked.
+    """
+    judge = PathJudge(loaded.material)
+    for file in loaded.files:
+        if file.error is not None:
+            yield _name_file("certificate.file-unreadable", file.path, error_of(file.error))
+        for cause in _find_causes(file, judge, now):
+            yield _name_file("certificate.file-unusable", file.path, cause)
+
+
+def _name_file(code: str, path: Path, cause: AxisError) -> AxisError:
+    return AxisError(code, path=str(path), **cause.describe_cause())
+
+
+def _find_causes(file: TrustFile, judge: PathJudge, now: datetime) -> Iterator[AxisError]:
+    for certificate in file.certificates:
+        try:
+            _check_authority(certificate, judge, now)
+        except AxisError as error:
+            yield error
+    for crl in file.crls:
+        if not is_supported(crl):
+            yield AxisError("certificate.list-unsupported")
+        elif not judge.authorities.knows_signer(crl):
+            yield AxisError("certificate.list-signer-unknown")
+    is_loaded = file.certificates or file.crls or file.answers or file.error
+    if not is_loaded and _contains_material(file.path):
+        yield AxisError("certificate.file-ignored")
+
+
+def _check_authority(certificate: x509.Certificate, judge: PathJudge, now: datetime) -> None:
+    link = link_of(certificate)
+    check_link(link, now)
+    if certificate in judge.material.anchors:
+        return
+    if not link.is_authority and not (link.usage and link.usage.crl_sign):
+        raise AxisError("certificate.not-authority", subject=link.name)
+    judge.find(link, now, PathRules(for_documents=False, check_revocation=False))
+
+
+def _contains_material(path: Path) -> bool:
+    """Return whether a file that was not loaded has a certificate, a CRL or an OCSP response."""
+    if path.name.startswith(".") or path.suffix == ".part":
+        return False  # it is being written
+    for read in (read_all, read_crl, read_answers):
+        with suppress(AxisError):
+            read(read_trust_file(path), source=str(path))
+            return True
+    return False

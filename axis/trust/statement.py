@@ -1,0 +1,69 @@
+"""Sign and verify the trust statement, in which an axis tells an agent whom it trusts.
+
+The statement is JSON. A signed note (C2SP signed-note) by the key of the ledger contains its
+SHA-256 and a nonce from the agent, so that neither a proxy nor a replay can change an agent's trust
+anchors. The first line of the note keeps it from being taken for a checkpoint.
+"""
+
+from __future__ import annotations
+
+import hashlib
+
+import msgspec
+
+from axis.errors import AxisError
+from axis.ledger.note import Note, NoteSigner, VerifierKey, parse_note, verify_note
+from axis.structs import ready
+
+
+class TrustStatement(msgspec.Struct, frozen=True, kw_only=True):
+    """The trust material of an axis for one office; bytes are Base64 in JSON."""
+
+    office: str  #: the code that was asked about
+    codes: list[str]  #: all codes under which this office itself receives documents
+    anchors: list[bytes]  #: DER
+    intermediates: list[bytes]  #: DER
+    crls: list[str]  #: the SHA-256 of each CRL, in hexadecimal digits
+    #: OCSP responses (DER) by the SHA-256 of the certificate that each is about
+    responses: dict[str, bytes]
+
+
+class SignedStatement(msgspec.Struct, frozen=True, kw_only=True):
+    """A trust statement with its signature."""
+
+    statement: str  #: JSON text
+    note: str  #: a signed note with the nonce and the SHA-256 of the statement
+
+
+def sign_statement(statement: TrustStatement, signer: NoteSigner, *, nonce: str) -> SignedStatement:
+    """Return the statement, signed for the request with this nonce."""
+    body = msgspec.json.encode(statement).decode()
+    text = _build_note_text(body, nonce)
+    return SignedStatement(
+        statement=body, note=str(Note(text=text, signatures=(signer.sign(text),)))
+    )
+
+
+def verify_statement(
+    signed: SignedStatement, key: VerifierKey, *, nonce: str, office: str
+) -> TrustStatement:
+    """Return a statement if the key signed it in response to this request.
+
+    The caller must still verify the CRLs and OCSP responses, as path validation does.
+
+    Raises:
+        AxisError: ``certificate.statement-invalid``: it is not authentic, or for another request.
+    """
+    try:
+        note = parse_note(signed.note)
+        verify_note(note, [key])
+        statement = msgspec.json.decode(signed.statement, type=ready(TrustStatement))
+    except (AxisError, msgspec.DecodeError) as error:
+        raise AxisError("certificate.statement-invalid") from error
+    if note.text != _build_note_text(signed.statement, nonce) or statement.office != office:
+        raise AxisError("certificate.statement-invalid")
+    return statement
+
+
+def _build_note_text(body: str, nonce: str) -> str:
+    return f"axis trust v1\nnonce {nonce}\nsha256 {hashlib.sha256(body.encode()).hexdigest()}\n"
