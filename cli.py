@@ -81,6 +81,12 @@ COMMANDS: Final[Mapping[str, Table]] = {
         "sign": "axis.commands.signature:sign",
         "verify": "axis.commands.signature:verify",
     },
+    "attachment": {
+        "check": "axis.commands.attachment:check",
+        "block": "axis.commands.attachment:block",
+        "unblock": "axis.commands.attachment:unblock",
+        "blocked": "axis.commands.attachment:blocked",
+    },
     "cert": {
         "init-ca": "axis.commands.authority:init_ca",
         "issue": "axis.commands.authority:issue",
@@ -283,6 +289,7 @@ SECTIONS: Final[Mapping[str, Mapping[str, str]]] = {
         "receipt": "Get proof of what happened to a document, and verify it offline.",
         "evidence": "Everything about one document in one file for a court.",
         "envelope": "Packages: make, sign, verify and read them.",
+        "attachment": "Check the signatures of PDF files, and block harmful files.",
     },
     "Offices and systems": {
         "office": "Offices and their codes over time: import, merge, divide, rename, look up.",

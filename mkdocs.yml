@@ -91,6 +91,7 @@ nav:
   - Giải thích · Explanation:
       - directory.md
       - delivery.md
+      - attachments.md
       - ledger.md
       - reliability.md
       - threats.md

@@ -24,6 +24,22 @@ class BodiesSettings(Section, frozen=True):
     timeout_s: float = 30.0  #: a request failed when the service sends nothing for so long
 
 
+class AttachmentSettings(Section, frozen=True):
+    """The signature check of attached PDF files, and the protection against malware."""
+
+    executables: Literal["auto", "quarantine", "warn"] = "auto"  #: ``auto`` warns after an upgrade
+    clamd: str = ""  #: socket path or ``HOST:PORT`` of ClamAV's daemon; empty: no virus scan
+    clamd_timeout_s: float = 8.0  #: maximum wait for the daemon's answer about one file
+    check_revocation: bool = True  #: check whether the signers' certificates were revoked
+    reject: tuple[Literal["invalid", "unsigned", "indeterminate"], ...] = ()  #: refused statuses
+    reject_systems: tuple[str, ...] = ()  #: sending systems that ``reject`` applies to; empty: all
+    every_s: float = 1.0  #: how often the scheduler looks for PDF files to check
+
+    def quarantines_executables(self, *, is_upgraded: bool) -> bool:
+        """Return whether executables are quarantined, as opposed to delivered with a warning."""
+        return not is_upgraded if self.executables == "auto" else self.executables == "quarantine"
+
+
 class DoctorSettings(Section, frozen=True):
     """Thresholds of the checks of ``axis doctor``."""
 

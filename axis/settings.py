@@ -21,6 +21,7 @@ from axis.formats.forms import as_saved, read_bytes, read_form
 from axis.sections import (
     AccessSettings,
     AlertSettings,
+    AttachmentSettings,
     BodiesSettings,
     DoctorSettings,
     LogSettings,
@@ -273,6 +274,7 @@ class Settings(Section, frozen=True):
     gateway: GatewaySettings = GatewaySettings()
     console: ConsoleSettings = ConsoleSettings()
     parts: PartSettings = PartSettings()
+    attachments: AttachmentSettings = AttachmentSettings()
     hub: HubSettings = HubSettings()
     vxp: VxpSettings = VxpSettings()
     courier: CourierSettings = CourierSettings()

@@ -46,6 +46,7 @@ from adapters.client.values import (
 from axis.envelope.values import StatusCode, StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint
+from axis.trust.attachments import AttachmentReport
 from axis.trust.sign import Signer
 
 T = TypeVar("T")
@@ -260,6 +261,13 @@ class AsyncClient:
         await self.run(flows.refuse(id_of(delivery), why))
 
     # --- the ledger ---
+
+    async def attachments(self, of: Submission | Delivery | Received) -> Sequence[AttachmentReport]:
+        """Return the axis's reports about the attachments of a sent or received package.
+
+        The ``status`` of a PDF file is ``pending`` until the axis has checked its signatures.
+        """
+        return await self.run(flows.list_attachments(path_of(of)[0]))
 
     async def receipts(
         self,

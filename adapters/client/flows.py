@@ -43,6 +43,7 @@ from adapters.client.values import (
 from adapters.client.vouched import STEPS, Instead
 from axis.delivery.reach import CONNECTION_CHECK
 from axis.errors import AxisError
+from axis.trust.attachments import AttachmentReport
 from axis.trust.values import SignedAttachment
 
 #: Attachments up to this size are sent in one request; larger ones in resumable pieces.
@@ -271,6 +272,16 @@ def mailbox(cursor: str | None, *, wait_s: float, limit: int) -> Flow[Mailbox]:
         # A check comes only where nothing else waits: answer it, and ask again.
         yield from confirm_all([check.delivery_id for check in checks])
         cursor = page.cursor
+
+
+def list_attachments(path: str) -> Flow[Sequence[AttachmentReport]]:
+    """Return the reports about the attachments of the package or delivery at an API path."""
+    answer = yield Request(method="GET", path=f"{path}/attachments")
+    return answer.read(_AttachmentList).items
+
+
+class _AttachmentList(msgspec.Struct):
+    items: list[AttachmentReport]
 
 
 def delivery(delivery_id: UUID) -> Flow[Delivery]:

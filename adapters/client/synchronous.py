@@ -44,6 +44,7 @@ from adapters.client.values import (
 from axis.envelope.values import StatusCode, StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint
+from axis.trust.attachments import AttachmentReport
 from axis.trust.sign import Signer
 
 T = TypeVar("T")
@@ -251,6 +252,13 @@ class Client:
         self.run(flows.refuse(id_of(delivery), why))
 
     # --- the ledger ---
+
+    def attachments(self, of: Submission | Delivery | Received) -> Sequence[AttachmentReport]:
+        """Return the axis's reports about the attachments of a sent or received package.
+
+        The ``status`` of a PDF file is ``pending`` until the axis has checked its signatures.
+        """
+        return self.run(flows.list_attachments(path_of(of)[0]))
 
     def receipts(
         self,

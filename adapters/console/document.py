@@ -26,6 +26,7 @@ from axis.services.trace.gather import gather, visible_to
 from axis.services.trace.timeline import STATUSES, Chapter, Line, tell
 from axis.services.trace.unconfirmed import Lateness, lateness, reasons
 from axis.services.trace.waiting import Why
+from axis.trust.attachments import describe_signature, describe_status
 
 #: Addressees of a circular that are listed; the others are counted and shown on request.
 SHOWN: Final = 50
@@ -160,6 +161,8 @@ def document(visit: Visit) -> Answer:
         how=lambda action: look_word(action, visit.lang),
         priority=lambda level: priority_word(level, visit.lang),
         reported=lambda code: STATUSES.get(code, (code, code))[visit.lang == "vi"],
+        describe_status=lambda report: describe_status(report, visit.lang),
+        describe_signature=lambda signature: describe_signature(signature, visit.lang),
         signed=signed,
         cosigned=cosigned,
         may_act=person.kind is Kind.OPERATOR,

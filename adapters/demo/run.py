@@ -21,6 +21,7 @@ from adapters.demo.evidence import show_history, verify_ledger
 from adapters.demo.installation import DemoAxis
 from adapters.demo.sample_packages import SamplePackages
 from adapters.demo.sending import DemoOffices
+from adapters.demo.signed_documents import show_signed_documents
 from adapters.demo.steps import Teller, tell
 from axis.directory.values import ReceivesBy
 from axis.errors import Lang
@@ -94,8 +95,8 @@ def run_demo(
         teller.note(f"gói tin mẫu: {source}" if lang == "vi" else f"sample packages: {source}")
         names = asyncio.run(_day(axis, papers, teller, opened))
         teller.head(
-            "6. The ledger, every row and hash up to the signed root",
-            "6. Sổ cái, từng dòng và mã băm tới gốc đã ký",
+            "7. The ledger, every row and hash up to the signed root",
+            "7. Sổ cái, từng dòng và mã băm tới gốc đã ký",
         )
         verify_ledger(axis, teller)
         for name in names:
@@ -108,4 +109,6 @@ async def _day(
     axis: DemoAxis, papers: SamplePackages, teller: Teller, door: DemoChannel | None
 ) -> list[str]:
     async with door or nullcontext(), DemoOffices(axis, door) as offices:
-        return await tell(offices, papers, teller)
+        names = await tell(offices, papers, teller)
+        await show_signed_documents(axis, offices, teller)
+        return names

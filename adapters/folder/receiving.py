@@ -28,6 +28,7 @@ from adapters.client.errors import ProblemError
 from adapters.client.files import reporter_of
 from adapters.client.flows import mailbox
 from adapters.folder import staff_notes
+from adapters.folder.attachment_notes import AttachmentNotes, forget_summary
 from adapters.folder.compose import told_of
 from adapters.folder.names import safe_name
 from adapters.folder.pace import next_try
@@ -96,9 +97,12 @@ class Receiver:
         self._cursor: str | None = None
         self._offers = offers
         self._open = TAKING if offers else (*TAKING, *ENDING)
+        self._notes = AttachmentNotes(places, spool, client, settings.lang, keeps_summaries=offers)
 
     def round(self, *, wait_s: float = 0.0) -> int:
         """Do all steps that are possible now; wait up to ``wait_s`` seconds for new deliveries."""
+        self._notes.refresh()
+        wait_s = self._notes.limit_wait(wait_s)
         moved = self._listen(0 if self._spool.due(Delivery, self._open, time.time()) else wait_s)
         if not self._offers:
             self._confirm_withdrawn()
@@ -127,6 +131,7 @@ class Receiver:
 
     def _forget(self, delivery: Delivery) -> None:
         self._remove_bytes(delivery)
+        forget_summary(self._spool, delivery.id)
         self._spool.put(replace(delivery, state="done"))
 
     def _remove_bytes(self, delivery: Delivery) -> None:
@@ -227,7 +232,7 @@ class Receiver:
             files = unpack(received.body, envelope, received.parts, taken=taken, most=most)
         ours["thong-tin.txt"] = staff_notes.came(
             envelope, delivery.facts, received.signature, list(files), lang, received.instead
-        )
+        ) + (self._notes.fetch_section(delivery.id) if files else b"")
         if delivery.target is None:
             name = free_name(self._places.inbox, _folder_name(envelope, delivery.facts, most))
             delivery = replace(delivery, state="kept", target=name, about=about)

@@ -23,6 +23,7 @@ from starlette.types import Scope
 
 from adapters.client.measuring import measure
 from adapters.folder import offices
+from adapters.folder.attachment_notes import read_summary
 from adapters.folder.compose import LIMITS
 from adapters.folder.places import keep
 from adapters.folder.spool import Delivery, Job
@@ -273,12 +274,13 @@ class Spooled:
     def _waiting(self) -> list[WaitingDelivery]:
         with self._agent.spool() as spool:
             found = spool.due(Delivery, ("offered",), float("inf"))
+            notes = {delivery.id: read_summary(spool, delivery.id) for delivery in found}
         urgent = [
             delivery for delivery in found if delivery.facts.get("lane") == Lane.EXPRESS.value
         ]
         rest = [delivery for delivery in found if delivery.facts.get("lane") != Lane.EXPRESS.value]
         return [
-            waiting_delivery(delivery)
+            waiting_delivery(delivery, notes[delivery.id])
             for part in (urgent, rest)
             for delivery in sorted(part, key=lambda delivery: str(delivery.facts.get("routed_at")))
         ]

@@ -45,7 +45,7 @@ def state_of(delivery: Delivery) -> State:
     return _STATES[delivery.state]
 
 
-def waiting_delivery(delivery: Delivery) -> WaitingDelivery:
+def waiting_delivery(delivery: Delivery, note: str | None = None) -> WaitingDelivery:
     """Return a waiting delivery in the API's form."""
     facts = msgspec.convert(delivery.facts, ready(Announced), strict=False)
     given_at = datetime.fromisoformat(delivery.given_at) if delivery.given_at else None
@@ -58,6 +58,7 @@ def waiting_delivery(delivery: Delivery) -> WaitingDelivery:
         state=state_of(delivery),
         routed_at=facts.routed_at,
         fetched_at=given_at,
+        note=note,
     )
 
 

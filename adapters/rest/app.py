@@ -19,6 +19,7 @@ from adapters.gateway.installation import Installation
 from adapters.gateway.limits import Limits
 from adapters.rest import (
     about,
+    attachments,
     offices,
     parts,
     proofs,
@@ -51,6 +52,7 @@ def all_operations(*, submitting: int = 1) -> tuple[Operation, ...]:
     table = (
         *sending_table.operations(Submissions(submitting)),
         *parts.OPERATIONS,
+        *attachments.OPERATIONS,
         *uploads.OPERATIONS,
         *receiving.OPERATIONS,
         *offices.OPERATIONS,

@@ -35,6 +35,7 @@ from axis.delivery.values import DeliveryWithBody, ListedDelivery
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
 from axis.services.alarms import raise_alarm
+from axis.services.inspection.reports import list_attachment_reports
 from axis.services.intake.errors import set_aside_refusal
 from axis.services.mailbox import parts_of
 from axis.services.mailbox.take import count_waiting, deliveries_between, waiting_after
@@ -45,6 +46,7 @@ from axis.services.packages import (
     packages_between,
     sent_packages,
 )
+from axis.trust.attachments import AttachmentReport, summarize_report
 
 if TYPE_CHECKING:
     from axis.store.parts import PackagePart
@@ -197,9 +199,12 @@ class AxisBackend:
                 after[waiting.delivery.lane] = (waiting.delivery.routed_at, waiting.delivery.id)
             packages = {waiting.delivery.package_id for waiting in page}
             parts = await self.in_thread(parts_of, self._engine, packages)
+            reports = await self.in_thread(list_attachment_reports, self._engine, packages)
             yield [
                 _waiting_delivery(
-                    waiting, self._note(waiting, parts.get(waiting.delivery.package_id, ()))
+                    waiting,
+                    self._note(waiting, parts.get(waiting.delivery.package_id, ())),
+                    reports.get(waiting.delivery.package_id, ()),
                 )
                 for waiting in page
             ]
@@ -344,8 +349,11 @@ def _judged_as_sent(verdict: Verdict) -> SentPackage:
     )
 
 
-def _waiting_delivery(waiting: ListedDelivery, note: str | None) -> WaitingDelivery:
+def _waiting_delivery(
+    waiting: ListedDelivery, note: str | None, reports: Sequence[AttachmentReport]
+) -> WaitingDelivery:
     delivery = waiting.delivery
+    notes = (note, *(summarize_report(report, "vi") for report in reports))
     return WaitingDelivery(
         delivery_id=delivery.id,
         kind=waiting.kind,
@@ -354,5 +362,5 @@ def _waiting_delivery(waiting: ListedDelivery, note: str | None) -> WaitingDeliv
         state=delivery.state,
         routed_at=delivery.routed_at,
         fetched_at=delivery.fetched_at,
-        note=note,
+        note="; ".join(filter(None, notes)) or None,
     )

@@ -93,6 +93,7 @@ def _tell(
     chapter: Chapter, out: TextIO, *, lang: Lang, name_of: Callable[[str], str], every: bool
 ) -> None:
     from axis.services.trace.summary import is_summed_up, sum_up
+    from axis.trust.attachments import describe_report
 
     package = chapter.package
     sender = name_of(package.sender) if package.sender else package.system_id
@@ -105,6 +106,9 @@ def _tell(
         name = part.name or f"cid:{part.content_id}"
         digest = part.digest.hex()[:12]
         show_line(f"  + {name}  {part.size_bytes} B  sha256 {digest}", out=out)
+    for attachment in chapter.attachments:
+        for text in describe_report(attachment, lang):
+            show_line(f"  {text}", out=out)
     short = is_summed_up(chapter) and not every
     if short:  # who has not confirmed follows with the reasons
         show_line(f"  {next(sum_up(chapter, lang=lang, name_of=name_of))}", out=out)
@@ -188,6 +192,7 @@ def _as_object(chapter: Chapter, why: Mapping[UUID, Why]) -> dict[str, object]:
             }
             for part in chapter.parts
         ],
+        "attachments": chapter.attachments,
         "sum": sum_of_states(delivery.state for delivery in chapter.deliveries).value,
         "deliveries": [
             {

@@ -112,6 +112,13 @@ CAUSES: Final[Mapping[str, Cause]] = {
         next_en="stays until somebody releases it or it expires",
         next_vi="giữ cho đến khi được chuyển lại hoặc hết hạn",
     ),
+    "quarantined": Cause(
+        owner=Owner.OPERATOR,
+        en="quarantined because an attachment may be harmful",
+        vi="bị cách ly vì tệp đính kèm có thể gây hại",
+        next_en="check the attachment, then release the delivery or give it up",
+        next_vi="kiểm tra tệp đính kèm, sau đó cho chuyển tiếp hoặc hủy lượt giao",
+    ),
     "expired": Cause(
         owner=Owner.SENDER,
         en="nobody took it within its time to live",

@@ -54,6 +54,7 @@ TRANSITIONS: Final[Mapping[State, Mapping[Event, State]]] = {
         Event.RELEASE: State.ROUTED,
         Event.CONFIRM: State.CONFIRMED,
         Event.HOLD: State.HELD,
+        Event.PARK: State.PARKED,
         Event.EXPIRE: State.EXPIRED,
         Event.RECALL: State.RECALLED,
         Event.REDIRECT: State.REDIRECTED,

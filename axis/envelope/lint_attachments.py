@@ -10,6 +10,7 @@ from axis.envelope.elements import Q, text_of
 from axis.envelope.package import ParsedPackage
 from axis.envelope.reader import attachment_bytes, normal_content_id
 from axis.envelope.remarks import INVISIBLE, Remark, remark
+from axis.envelope.screening import screen_package
 from axis.envelope.values import DocumentEnvelope
 
 #: File formats that are based on ZIP.
@@ -51,12 +52,15 @@ def _inside(package: ParsedPackage, envelope: DocumentEnvelope) -> Iterator[Rema
     }
     names = {reference.content_id: reference.attachment_name for reference in envelope.manifest}
     elements = package.tree.iterfind(f"{Q}AttachmentEncoded/{Q}Attachment")
-    for attachment, element in zip(envelope.attachments, elements, strict=True):
+    screened = screen_package(package)
+    for attachment, element, result in zip(envelope.attachments, elements, screened, strict=True):
         content_id = attachment.content_id
         name = attachment.attachment_name or names.get(content_id) or content_id
         encoded = element.find(Q + "ContentTransferEncoded")
         if any(space in ((encoded.text or "") if encoded is not None else "") for space in " \t\n"):
             yield remark("lint.base64-line-breaks", encoded)
+        if result.finding is not None and not result.finding.is_indeterminate:
+            yield remark("lint.attachment-executable", element, got=name)
         if attachment.size_bytes == 0:
             yield remark("lint.attachment-empty", element, got=name)
         if attachment.is_zip and not name.lower().endswith(_ZIP_NAMES):

@@ -7,7 +7,8 @@ returns values or raises an :class:`EnvelopeError`.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Final
 
 from lxml import etree
@@ -32,6 +33,7 @@ from axis.envelope.elements import (
     written_time,
 )
 from axis.envelope.errors import EnvelopeError, NotBase64Error
+from axis.envelope.executables import HEAD_BYTES
 from axis.envelope.skeleton import Skeleton
 from axis.envelope.tree import XMLDSIG, place_of
 from axis.envelope.values import (
@@ -163,6 +165,25 @@ def attachment_bytes(tree: etree._Element, content_id: str) -> Iterator[bytes]:
                 yield from decode_pieces(child_of(element, "ContentTransferEncoded").text or "")
                 return
     raise EnvelopeError("attachment.missing", expected=content_id, got="–")
+
+
+def inline_contents(
+    tree: etree._Element, skeleton: Skeleton | None
+) -> Iterator[tuple[bytes, Callable[[], Iterator[bytes]]]]:
+    """Yield for each inline attachment its first bytes, and a function that decodes all of it."""
+    for listed in all_of(tree, Q + "AttachmentEncoded"):
+        for element in all_of(listed, Q + "Attachment"):
+            text = child_of(element, "ContentTransferEncoded").text or ""
+            number = skeleton.number(text) if skeleton is not None else None
+            if skeleton is not None and number is not None:
+                yield skeleton.content(number).head, partial(skeleton.decoded, number)
+                continue
+            head = b""
+            for piece in decode_pieces(text):
+                head += piece[: HEAD_BYTES - len(head)]
+                if len(head) == HEAD_BYTES:
+                    break
+            yield head, partial(decode_pieces, text)
 
 
 def normal_content_id(written: str) -> str:

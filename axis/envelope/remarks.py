@@ -47,6 +47,10 @@ REMARKS: Final[Mapping[str, tuple[str, str]]] = {
         "attachment {got} has no bytes",
         "tệp đính kèm {got} không có nội dung",
     ),
+    "lint.attachment-executable": (
+        "attachment {got} is or contains an executable file; the axis may quarantine the package",
+        "tệp đính kèm {got} là hoặc chứa tệp thực thi; trục có thể cách ly gói tin",
+    ),
     "lint.attachment-zipped": (
         "attachment {got} is wrapped in a ZIP against its name; receivers may store it broken",
         "tệp {got} được bọc trong ZIP dù tên thuộc loại khác; nơi nhận có thể lưu tệp hỏng",

@@ -17,9 +17,9 @@ import msgspec
 
 from axis.envelope.base64 import decode_plain
 from axis.envelope.errors import NotBase64Error
+from axis.envelope.executables import HEAD_BYTES
 
 WORTHWHILE: Final = 4 * 1024  #: shorter texts stay in the package
-_HEAD_BYTES: Final = 4
 
 
 class Content(msgspec.Struct, frozen=True, gc=False):
@@ -27,7 +27,7 @@ class Content(msgspec.Struct, frozen=True, gc=False):
 
     sha256: bytes
     size_bytes: int
-    head: bytes  #: the first four bytes
+    head: bytes  #: the first ``HEAD_BYTES`` bytes
 
 
 class Skeleton:
@@ -124,8 +124,8 @@ def _content(text: memoryview) -> Content | None:
         for piece in decode_plain(text):
             hasher.update(piece)
             size += len(piece)
-            if len(head) < _HEAD_BYTES:
-                head += piece[: _HEAD_BYTES - len(head)]
+            if len(head) < HEAD_BYTES:
+                head += piece[: HEAD_BYTES - len(head)]
     except NotBase64Error:
         return None
     return Content(hasher.digest(), size, head)

@@ -1,7 +1,7 @@
-"""Unpack attachments that a sender's system wrapped in a ZIP file; for agents and clients only.
+"""Open attached ZIP files within limits, including those that only wrap another file.
 
-The Java SDK in use today wraps each attachment in a ZIP file with one entry. The axis relays it
-unchanged and never opens it; software that hands attachments to users may unpack them here. The
+The Java SDK in use today wraps attachments in a ZIP file with one entry. The axis relays it
+unchanged, and opens it only to inspect it; software for users may unpack it here. The
 archive's own metadata is not trusted: limits apply to the sizes, ratio and count that really
 result, entries must not share bytes, and nested archives are opened only to a limited depth.
 """
@@ -76,6 +76,7 @@ class Entry:
     name: str  #: safe as a path component, and unique within the archive
     written_name: str  #: the name in the archive, shown to people
     packed_bytes: int
+    unpacked_bytes: int = 0  #: as declared; unpacking never yields more
 
 
 class Archive:
@@ -104,15 +105,16 @@ class Archive:
             self._check(infos)
         except _BROKEN as error:
             _refuse("form", "ZIP", str(error)[:80])
-        self._infos = infos
         self.entries: tuple[Entry, ...] = tuple(
             Entry(
                 name=file_name(info.filename.rpartition("/")[2], number),
                 written_name=info.filename,
                 packed_bytes=info.compress_size,
+                unpacked_bytes=info.file_size,
             )
             for number, info in enumerate(infos, 1)
         )
+        self._infos = dict(zip(self.entries, infos, strict=True))
 
     def _refuse_long_table(self) -> None:
         """Refuse a table of contents that would take too much memory, before it is read."""
@@ -137,6 +139,18 @@ class Archive:
             header = _LOCAL.unpack(self._file.read(_LOCAL.size))
             end = info.header_offset + _LOCAL.size + header[-2] + header[-1] + info.compress_size
 
+    def read_head(self, entry: Entry, size: int) -> bytes:
+        """Return the first bytes of an entry.
+
+        Raises:
+            EnvelopeError: ``attachment.zip-refused``: the entry is damaged.
+        """
+        try:
+            with self._archive.open(self._infos[entry]) as packed:
+                return packed.read(size)
+        except _BROKEN:
+            _refuse("form", "ZIP", "a damaged archive")
+
     def unpack(self, entry: Entry) -> Iterator[bytes]:
         """Yield the bytes of an entry; discard them if the iteration ends in an error.
 
@@ -144,7 +158,7 @@ class Archive:
             EnvelopeError: ``attachment.zip-refused``: the output exceeds a limit, or does not match
                 the checksum.
         """
-        info = self._infos[self.entries.index(entry)]
+        info = self._infos[entry]
         limits = self._limits
         most = min(limits.entry_bytes, max(_FREE_BYTES, limits.ratio * info.compress_size))
         size = 0

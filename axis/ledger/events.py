@@ -50,6 +50,8 @@ class Event(StrEnum):
     #: a recall, update or replacement was requested from a receiver
     CHANGE_REQUEST = _OWN + "ChangeRequest"
     DEADLINE_REMINDER = _OWN + "DeadlineReminder"  #: late by the service level, and escalated
+    #: the signatures of an attached PDF file were checked; ``facts`` name the result and the report
+    ATTACHMENT_CHECK = _OWN + "AttachmentCheck"
     # storage of package bytes
     BODY_PURGE = _OWN + "BodyPurge"  #: the bytes were purged; digest and entries are kept
     LEGAL_HOLD = _OWN + "LegalHold"  #: the bytes must not be purged

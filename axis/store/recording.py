@@ -9,8 +9,10 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.values import Delivery, Package
+from axis.envelope.screening import ScreenedAttachment
 from axis.envelope.values import BusinessType
 from axis.ledger.entry import SealedEntry
+from axis.store.attachments import add_archive_members, add_attachments, build_attachment_rows
 from axis.store.bulk import insert_together, is_postgresql
 from axis.store.deliveries import add_deliveries, new_deliveries
 from axis.store.ledger import append, new_entries
@@ -28,6 +30,7 @@ class Records:
     entries: tuple[SealedEntry, ...]
     about: tuple[UUID, UUID] | None  #: of a status: the delivery it is about, and its new entry
     parts: tuple[PackagePart, ...] = ()  #: attachments that were uploaded separately
+    attachments: tuple[ScreenedAttachment, ...] = ()  #: inline and detached ones
     answers: frozenset[str] = frozenset()  #: DocumentIds that a document says it answers
     message: MessageRecord | None = None  #: of a message of another type than edXML's own
     stories: frozenset[tuple[str, str]] = frozenset()  #: message type and key of each case it is in
@@ -59,13 +62,18 @@ def save_batch(
     again = [records.package for records in batch if records.package.id in judged_again]
     deliveries = [delivery for records in batch for delivery in records.deliveries]
     entries = [entry for records in batch for entry in records.entries]
+    attachments = build_attachment_rows(
+        (records.package.id, records.package.decided_at, records.attachments) for records in batch
+    )
     if is_postgresql(connection):
-        new = [new_packages(first), new_deliveries(deliveries), new_entries(entries)]
+        new = [new_packages(first), new_deliveries(deliveries), new_entries(entries), attachments]
         insert_together(connection, new)
     else:
         add_packages(connection, first)
         add_deliveries(connection, deliveries)
         append(connection, entries)
+        add_attachments(connection, attachments)
+    add_archive_members(connection, (item for records in batch for item in records.attachments))
     replace_verdicts(connection, again)
     add_package_parts(connection, [part for records in batch for part in records.parts])
     add_messages(connection, [records.message for records in batch if records.message is not None])

@@ -125,7 +125,7 @@ def register_certificate(
     )
     if known is not None:
         return False
-    _raise_version(connection)
+    raise_registry_version(connection)
     connection.execute(
         sa.insert(CERTIFICATE).values(
             sha256=certificate.sha256,
@@ -163,7 +163,7 @@ def bind_certificate(
     for since, until in rows:
         if since <= valid_from and (until is None or (valid_to is not None and valid_to <= until)):
             return False
-    _raise_version(connection)
+    raise_registry_version(connection)
     connection.execute(
         sa.insert(CERTIFICATE_BINDING).values(
             certificate_sha256=certificate_sha256,
@@ -179,7 +179,7 @@ def revoke_certificate(
     connection: sa.Connection, certificate_sha256: bytes, *, at: datetime, reason: str
 ) -> bool:
     """Revoke a certificate from ``at`` on; return False if it is revoked already."""
-    _raise_version(connection)
+    raise_registry_version(connection)
     done = connection.execute(
         sa.update(CERTIFICATE)
         .where(CERTIFICATE.c.sha256 == certificate_sha256, CERTIFICATE.c.revoked_at.is_(None))
@@ -198,7 +198,7 @@ def set_signature_policy(
     at: datetime,
 ) -> None:
     """Let a system send weakly signed packages until ``until``."""
-    _raise_version(connection)
+    raise_registry_version(connection)
     connection.execute(sa.delete(SIGNATURE_POLICY).where(SIGNATURE_POLICY.c.system_id == system_id))
     connection.execute(
         sa.insert(SIGNATURE_POLICY).values(
@@ -221,7 +221,7 @@ def list_signature_policies(connection: sa.Connection) -> list[SystemPolicy]:
     ]
 
 
-def _raise_version(connection: sa.Connection) -> None:
+def raise_registry_version(connection: sa.Connection) -> None:
     """Raise the version; the lock on its row serialises changes."""
     done = connection.execute(sa.update(TRUST_VERSION).values(version=TRUST_VERSION.c.version + 1))
     if done.rowcount == 0:

@@ -28,6 +28,8 @@ DUTIES: Final[Mapping[str, Role]] = {
     "redirect": Role.OPERATOR,
     "give-up": Role.OPERATOR,
     "requeue": Role.OPERATOR,
+    "attachment block": Role.OPERATOR,
+    "attachment unblock": Role.OPERATOR,
     "report correct": Role.OPERATOR,
     "alert ack": Role.OPERATOR,
     "alert silence": Role.OPERATOR,
@@ -90,12 +92,13 @@ READS: Final[Mapping[str, Role]] = {
     "trace": Role.READER,
     "search": Role.READER,
     "stuck": Role.READER,
-    # Without --yes, these five list deliveries; with it, they are recorded as acts.
+    # Without --yes, these six list deliveries; with it, they are recorded as acts.
     "retry": Role.READER,
     "release": Role.READER,
     "park": Role.READER,
     "redirect": Role.READER,
     "give-up": Role.READER,
+    "attachment block": Role.READER,
     "reconcile": Role.READER,
     "receipt get": Role.READER,
     "type unsynced": Role.READER,

@@ -34,8 +34,8 @@ def limits_page() -> str:
     page += (
         "\nAn attachment's name may hold `/`, as document numbers do, and is never used as a path."
         " It may\nnot hold control characters, line or paragraph separators, or characters that"
-        " change the direction of\nwriting (`attachment.name-unsafe`). A ZIP-wrapped attachment is"
-        " never opened by the axis.\n"
+        " change the direction of\nwriting (`attachment.name-unsafe`). The limits of"
+        " [attachment inspection](attachments.md#limits) are separate.\n"
     )
     page += (
         "\n## Attachments that travel apart · Tệp đính kèm gửi riêng\n"

@@ -28,6 +28,7 @@ from axis.directory.inheritance import receiving_office
 from axis.directory.snapshot import Directory
 from axis.directory.values import Held
 from axis.envelope.errors import EnvelopeError
+from axis.envelope.screening import ScreenedAttachment
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentEnvelope, Envelope, OrganId, StatusEnvelope
 from axis.errors import AxisError
@@ -101,6 +102,7 @@ class Admission:
     parts: tuple[Part, ...] = ()  #: attachments that were uploaded separately
     added: tuple[Route, ...] = ()  #: of an update: the routes to the added receivers
     from_peer: bool = False  #: whether another axis forwarded it
+    attachments: tuple[ScreenedAttachment, ...] = ()  #: with the results of their screening
 
 
 def admit(
@@ -186,6 +188,7 @@ def admit(
         certificate=signature.certificate_sha256 or None,
         weak=signature.weak or (Weakness.AUTHORITY if path and path.weak else None),
         added=added,
+        attachments=inspection.attachments,
     )
 
 

@@ -152,6 +152,15 @@ ALL: Final = (
         needs=_DB,
     ),
     Check(
+        name="attachments",
+        look=work.attachments,
+        en="the quarantine of executables, the virus scanner, and pending signature checks",
+        vi="việc cách ly tệp thực thi, máy quét mã độc và các tệp PDF chờ kiểm tra chữ ký số",
+        why_en="one circular can carry malware to every commune",
+        why_vi="một văn bản gửi rộng có thể phát tán mã độc tới mọi xã",
+        needs=_DB,
+    ),
+    Check(
         name="systems",
         look=work.systems,
         en="systems that take nothing, have no AMQP account, or are silent for longer than usual",

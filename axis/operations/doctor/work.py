@@ -16,7 +16,9 @@ from axis.delivery.workdays import VIETNAM, Workdays
 from axis.directory.values import ReceivesBy
 from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, Findings
+from axis.services.inspection.clamd import ClamdScanner
 from axis.services.reach import silent_systems
+from axis.store.attachments import find_oldest_unchecked, find_upgrade_time
 from axis.store.checks import failing, oldest_untold, parked, sent_lately
 from axis.store.engine import transaction
 from axis.store.lock import is_held
@@ -34,6 +36,8 @@ _BEGINS, _ENDS = time(7, 30), time(17, 0)
 _DAYS_MOST: Final = 60
 #: A package that waits longer than this for its verdict is reported.
 _SOON: Final = timedelta(minutes=10)
+#: A PDF file that waits longer than this for its signature check is reported.
+_CHECK_DELAY: Final = timedelta(hours=1)
 
 
 def clock(context: CheckContext, findings: Findings) -> None:
@@ -68,6 +72,27 @@ def deliveries(context: CheckContext, findings: Findings) -> None:
         findings.note(**{f"{lane.value}_untold_s": int(waited)})
         if waited > (limits.express_s if lane is Lane.EXPRESS else limits.normal_s):
             findings.add(AxisError("doctor.untold", lane=lane.value, minutes=int(waited // 60)))
+
+
+def attachments(context: CheckContext, findings: Findings) -> None:
+    """Executables are quarantined, the virus scanner answers, and PDF files are checked in time."""
+    settings = context.settings.attachments
+    with transaction(context.engine) as connection:
+        is_upgraded = find_upgrade_time(connection) is not None
+        oldest = find_oldest_unchecked(connection)
+    quarantines = settings.quarantines_executables(is_upgraded=is_upgraded)
+    findings.note(executables="quarantine" if quarantines else "warn")
+    if not quarantines and settings.executables == "auto":
+        findings.add(AxisError("doctor.quarantine-off"))
+    if oldest is not None and (waited := context.now() - oldest) > _CHECK_DELAY:
+        minutes = int(waited.total_seconds() // 60)
+        findings.add(AxisError("doctor.attachments-unchecked", minutes=minutes))
+    if settings.clamd:
+        scanner = ClamdScanner(settings.clamd, timeout_s=context.settings.doctor.answer_s / 2)
+        try:
+            findings.note(scanner=scanner.read_version())
+        except AxisError as error:
+            findings.add(error)
 
 
 def packages(context: CheckContext, findings: Findings) -> None:

@@ -15,7 +15,8 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.states import OVER, Event, State
+from axis.delivery.quarantine import QUARANTINED, selects_quarantine
+from axis.delivery.states import OVER, Event, State, refusal_of
 from axis.delivery.values import Delivery
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError, Refusal
@@ -23,6 +24,7 @@ from axis.ledger.entry import Entry, SealedEntry, Sealer
 from axis.ledger.events import Event as Evidence
 from axis.services.dispatch.routing import route_now
 from axis.services.dispatch.steps import in_turn, move
+from axis.services.inspection.quarantine import quarantine_deliveries
 from axis.services.intake.identity import delivery_id_of
 from axis.store.deliveries import add_deliveries, deliveries_of, lock_deliveries, save_deliveries
 from axis.store.delivery_search import record_act
@@ -113,6 +115,7 @@ def perform(
             steps: list[_Step] = []
             for delivery, at in in_turn(locked.values(), now, first=start):
                 try:
+                    _check_quarantine(delivery, order, chosen)
                     step = _step(connection, delivery, order, directory, sealer, at, steps)
                 except AxisError as error:
                     done.refused.append((delivery.id, error.refusal))
@@ -125,9 +128,19 @@ def perform(
             append(connection, [entry for step in steps for entry in step.entries])
             hand_on_requests(connection, _moved_offices(locked, steps))
             begin_anew(connection, [delivery.id for delivery in reopened])
+            redirected = [step.added or step.reopened for step in steps]
+            quarantine_deliveries(connection, [d.id for d in redirected if d], sealer, now=now)
             if order.act in {Act.RELEASE, Act.RETRY}:
                 begin_anew(connection, [step.delivery.id for step in steps if step.entries])
     return done
+
+
+def _check_quarantine(delivery: Delivery, order: Order, chosen: Mapping[str, Any]) -> None:
+    """Refuse to end a quarantine by anything other than a deliberate release."""
+    is_deliberate = order.act is Act.RELEASE and selects_quarantine(chosen)
+    sends_on = order.act in {Act.RELEASE, Act.RETRY}
+    if delivery.held_reason == QUARANTINED and sends_on and not is_deliberate:
+        raise AxisError("dispatch.quarantined", address=delivery.address)
 
 
 def _moved_offices(
@@ -161,9 +174,13 @@ def _step(
         Act.GIVE_UP: (Event.GIVE_UP, "given-up"),
     }[order.act]
     served = None
+    if event is Event.PARK and delivery.state is State.HELD:
+        raise refusal_of(delivery.state, event)  # only a quarantine parks a held delivery
     if event is Event.RELEASE and delivery.state in {State.HELD, State.PARKED}:
         kind = document_types(connection, [delivery.package_id]).get(delivery.package_id)
         way = route_now(delivery, directory, now, document_type=kind)
+        if way.held_reason is not None and delivery.held_reason == QUARANTINED:
+            return _release_and_hold(delivery, way.held_reason, order, sealer, now)
         if way.held_reason is not None:
             raise AxisError("dispatch.no-way", address=delivery.address)
         delivery, served = way.delivery, way.served
@@ -179,6 +196,17 @@ def _step(
         why=order.why,
     )
     return _Step(delivery=moved.delivery, entries=(moved.entry,) if moved.entry else ())
+
+
+def _release_and_hold(
+    delivery: Delivery, reason: str, order: Order, sealer: Sealer, now: datetime
+) -> _Step:
+    """End the quarantine of a delivery that no system can receive yet."""
+    waiting = replace(delivery, system_id=None)
+    released = move(waiting, Event.RELEASE, sealer=sealer, now=now, who=order.who, why=order.why)
+    held = move(released.delivery, Event.HOLD, sealer=sealer, now=now, reason=reason)
+    entries = tuple(step.entry for step in (released, held) if step.entry is not None)
+    return _Step(delivery=held.delivery, entries=entries)
 
 
 def _siblings(

@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from axis.delivery.course import REFUSED
+from axis.delivery.quarantine import QUARANTINED
 from axis.delivery.states import OPEN, OVER, Event, State, advance, refusal_of
 from axis.delivery.values import Delivery
 from axis.ledger.entry import Entry, SealedEntry, Sealer
@@ -92,7 +93,8 @@ def move(
         raise refusal_of(delivery.state, event)
     # If the clock was set back, the step still does not come before the previous one.
     now = max(now, delivery.fetched_at or delivery.routed_at)
-    if _needs_no_entry(delivery, event, after):
+    enters_quarantine = reason == QUARANTINED and delivery.held_reason != QUARANTINED
+    if _needs_no_entry(delivery, event, after) and not enters_quarantine:
         return Moved(delivery=replace(delivery, state=after), entry=None)
     entry = sealer.seal(
         Entry(

@@ -25,6 +25,7 @@ _TYPES: Final = {
     "txt": "text/plain",
     "pem": "application/x-pem-file",
     "crl": "application/pkix-crl",
+    "cer": "application/pkix-cert",
     "ors": "application/ocsp-response",
     "tsr": "application/timestamp-reply",
 }

@@ -9,10 +9,13 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
+import msgspec
 import sqlalchemy as sa
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from axis.errors import AxisError
+from axis.ledger.entry import parse_leaf
+from axis.ledger.events import Event
 from axis.ledger.timestamp import token_of
 from axis.services.evidence.container import media_type, write_container
 from axis.services.evidence.readme import README
@@ -25,6 +28,7 @@ from axis.services.trace.gather import DocumentHistory, gather_one
 from axis.services.trust_source import open_trust_source
 from axis.services.trust_statement import collect_responses
 from axis.settings import Settings
+from axis.store.attachments import read_report_files
 from axis.store.bodies import Bodies, open_bodies
 from axis.store.checkpoints import last_checkpoint, timestamp_covering
 from axis.store.engine import transaction
@@ -72,6 +76,7 @@ def make_evidence(
         files[f"evidence/{name}.tlog-proof"] = str(receipt.proof).encode()
     # 3. The time stamps, and the certificates and keys needed for verification.
     files |= _timestamps(engine, receipts)
+    files |= _collect_signature_reports(engine, history)
     files |= _trust(engine, settings, history, receipts)
     # 4. The seal (signature) over all files.
     media_types = {name: media_type(name) for name in files}
@@ -128,6 +133,23 @@ def _parts(bodies: Bodies, history: DocumentHistory) -> dict[str, bytes]:
         text = json.dumps(listed, ensure_ascii=False, indent=2)
         files["attachments/index.json"] = f"{text}\n".encode()
     return files
+
+
+def _collect_signature_reports(engine: sa.Engine, history: DocumentHistory) -> dict[str, bytes]:
+    """Return the reports that the ledger refers to, with their certificates and revocation data."""
+    if not history.attachments:
+        return {}
+    leaves = (parse_leaf(entry.leaf) for entry in history.entries)
+    ids = {
+        bytes.fromhex(str(leaf.facts["report"]))
+        for leaf in leaves
+        if leaf.event == Event.ATTACHMENT_CHECK and leaf.facts
+    }
+    with transaction(engine) as connection:
+        files = read_report_files(connection, ids)
+    index = {str(package_id): reports for package_id, reports in history.attachments.items()}
+    files["index.json"] = msgspec.json.format(msgspec.json.encode(index)) + b"\n"
+    return {f"signatures/{name}": content for name, content in files.items()}
 
 
 def _timestamps(engine: sa.Engine, receipts: Iterable[Receipt]) -> dict[str, bytes]:

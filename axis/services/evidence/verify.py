@@ -92,7 +92,13 @@ def verify_evidence(
                 raise AxisError(
                     "evidence.container-malformed", reason=f"no receipt is about {name}"
                 )
-    # 5. Each time stamp, with its checkpoint.
+    # 5. Each signature report and the data that it used, which are named by their digests.
+    for name, file in files.items():
+        folder, _, rest = name.partition("/")
+        digest = hashlib.sha256(file).hexdigest()
+        if folder == "signatures" and rest != "index.json" and not rest.startswith(f"{digest}."):
+            raise AxisError("evidence.container-malformed", reason=f"{name} has another digest")
+    # 6. Each time stamp, with its checkpoint.
     roots = list(tsa_roots)
     stamped = {
         name: verify_token(file, _beside(files, name), roots, repair=strip_malformed_extensions)

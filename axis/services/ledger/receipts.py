@@ -40,6 +40,7 @@ from axis.store.packages import package_by_id, senders_of
 
 #: Tiles whose hashes a :class:`ReceiptSource` keeps, of 37 kB each.
 TILES: Final = 256
+_ATTACHMENT_CHECK: Final = f'"event":"{Event.ATTACHMENT_CHECK}"'.encode()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -212,7 +213,12 @@ class ReceiptSource:
         return folder_of(self._settings, datetime.now(UTC).year).published_at
 
     def page(self, entries: Sequence[LoggedEntry], skip: int, limit: int) -> ReceiptPage:
-        """Return the receipts for some of the entries; see :meth:`receipts` for errors."""
+        """Return the receipts for some of the entries; see :meth:`receipts` for errors.
+
+        Checks of attachments are left out: they are not steps of a delivery, and they are recorded
+        at any time between those steps.
+        """
+        entries = [entry for entry in entries if _ATTACHMENT_CHECK not in entry.leaf]
         receipts = list(self.receipts(entries[skip : skip + limit]))
         return ReceiptPage(receipts=receipts, count=len(entries))
 

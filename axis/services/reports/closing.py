@@ -18,6 +18,7 @@ from axis.services.reports.daily import DayReport
 from axis.services.reports.figures import Report, Rows, deadlines, make_report, mornings
 from axis.services.reports.periods import Period
 from axis.store import reports as figures
+from axis.store.attachments import count_signature_statuses
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.reports import ClosedReport, add_closed, closed_report
@@ -88,6 +89,7 @@ def count(
             ),
             asked=figures.deadlines(connection, first=period.first, last=period.last, as_of=as_of),
             answers=figures.answers(connection, first=period.first, last=period.last, as_of=as_of),
+            pdf_files=count_signature_statuses(connection, begin=begin, end=min(end, as_of)),
         )
     return make_report(rows, period, directory, as_of=as_of, now=now, days=days)
 

@@ -182,7 +182,35 @@ TIMES: Final = Part(
         for share in ("p50", "p90", "p99")
     ),
 )  # fmt: skip
-PARTS: Final = (SENDING, RECEIVING, ANSWERING, TIMES)
+PDF_SIGNATURES: Final = Part(
+    vi="Chữ ký số trên tệp PDF đã gửi",
+    en="Signatures of sent PDF files",
+    columns=(
+        _c(
+            "pdf_valid",
+            "Hợp lệ",
+            "Valid",
+            "tệp PDF có mọi chữ ký số hợp lệ tại thời điểm ký",
+            "PDF files whose signatures were all valid at the time of signing",
+        ),
+        _c(
+            "pdf_invalid",
+            "Không hợp lệ",
+            "Invalid",
+            "chữ ký số bị hỏng, nội dung bị sửa, hoặc chứng thư không còn hiệu lực khi ký",
+            "a signature is broken, the content was changed, or a certificate was not valid",
+        ),
+        _c("pdf_unsigned", "Chưa ký số", "Unsigned", "không có chữ ký số", "no signature"),
+        _c(
+            "pdf_indeterminate",
+            "Chưa xác định",
+            "Indeterminate",
+            "chưa kiểm tra hoặc không đủ dữ liệu để kết luận",
+            "not checked yet, or the check was inconclusive",
+        ),
+    ),
+)
+PARTS: Final = (SENDING, RECEIVING, ANSWERING, TIMES, PDF_SIGNATURES)
 
 DAY: Final = Part(
     vi="Tồn lúc 17:00",

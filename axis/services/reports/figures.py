@@ -21,6 +21,7 @@ from axis.services.reports.periods import Period
 from axis.services.reports.places import Place, lineage, place_of
 from axis.services.reports.tally import Tally
 from axis.store.reports import Carried, DeadlineRow, Written
+from axis.trust.attachments import PENDING
 from axis.trust.values import Weakness
 
 _DAY: Final = re.compile(r"(\d{4})/(\d{2})/(\d{2})")
@@ -71,6 +72,7 @@ class Rows:
     carried: Iterable[Carried]
     asked: Iterable[DeadlineRow]
     answers: Mapping[tuple[str, str], datetime]
+    pdf_files: Iterable[tuple[str, str, int]] = ()  #: sending office, signature status, number
 
 
 def signed_on(text: str) -> date | None:
@@ -127,6 +129,9 @@ def tally_up(
         _count_written(of(written.office_id), written, period)
     for office_id, count in rows.sent.items():
         of(office_id).sends += count
+    for office_id, status, count in rows.pdf_files:
+        column = "pdf_indeterminate" if status == PENDING else f"pdf_{status}"
+        setattr(of(office_id), column, getattr(of(office_id), column) + count)
     for group in rows.carried:
         _count_carried(of(group.office_id), group)
     for question in rows.asked:

@@ -190,9 +190,8 @@ def _in_short(name: str, day: Day, lang: Lang) -> str:
 def values_of(tally: Tally) -> dict[str, Cell]:
     """Return the values of a tally by column key."""
     values: dict[str, Cell] = {
-        column.key: getattr(tally, column.key)
+        column.key: None if part is TIMES else getattr(tally, column.key)
         for part in PARTS
-        if part is not TIMES
         for column in part.columns
     }
     for lane in (Lane.NORMAL, Lane.EXPRESS):

@@ -47,6 +47,10 @@ class Tally(msgspec.Struct, kw_only=True):
     declined: int = 0
     unanswered: int = 0
     awaited: int = 0
+    pdf_valid: int = 0
+    pdf_invalid: int = 0
+    pdf_unsigned: int = 0
+    pdf_indeterminate: int = 0
     #: lane → bucket of :mod:`axis.store.figures` → confirmed deliveries
     times: dict[str, dict[int, int]] = msgspec.field(default_factory=dict)
 

@@ -15,6 +15,7 @@ from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
 from axis.formats.spelling import number_spellings
 from axis.ledger.entry import LoggedEntry
+from axis.store.attachments import list_attachments
 from axis.store.deliveries import deliveries_of
 from axis.store.directory import names_of
 from axis.store.engine import transaction
@@ -36,6 +37,7 @@ from axis.store.packages import (
 from axis.store.parts import PackagePart, parts_of_packages
 from axis.store.requests import requests_among
 from axis.store.types import load_types
+from axis.trust.attachments import AttachmentReport
 
 #: Most packages in a history; longer chains of replacements are truncated.
 MOST_PACKAGES: Final = 1000
@@ -52,6 +54,8 @@ class DocumentHistory:
     entries: tuple[LoggedEntry, ...]
     #: attachments that were uploaded separately
     parts: Mapping[UUID, list[PackagePart]] = field(default_factory=dict)
+    #: all attachments, with the results of their inspection
+    attachments: Mapping[UUID, list[AttachmentReport]] = field(default_factory=dict)
     #: messages of other types than edXML's own
     messages: Mapping[UUID, MessageRecord] = field(default_factory=dict)
     #: business cases (stories) that the packages belong to
@@ -95,6 +99,7 @@ def gather(
             deliveries=tuple(deliveries_of(connection, ids)),
             entries=tuple(entries_of(connection, ids)),
             parts=parts_of_packages(connection, ids),
+            attachments=list_attachments(connection, ids),
             messages=messages_by_id(connection, ids),
             stories=belonging,
             answers=answers_of(connection, ids),

@@ -18,6 +18,7 @@ from axis.services.trace.gather import DocumentHistory
 from axis.services.trace.words import Field, fields_of, kind_title, message_title
 from axis.store.messages import MessageRecord
 from axis.store.parts import PackagePart
+from axis.trust.attachments import AttachmentReport
 
 #: Texts of the events; ``{to}`` is the addressee, ``{by}`` the acting system.
 SENTENCES: Final[Mapping[Event, tuple[str, str]]] = {
@@ -60,6 +61,10 @@ SENTENCES: Final[Mapping[Event, tuple[str, str]]] = {
     ),
     Event.CHANGE_REQUEST: ("{to} is asked: {kind}", "đề nghị {to}: {kind}"),
     Event.DEADLINE_REMINDER: ("late at {to}: {why}", "quá hạn tại {to}: {why}"),
+    Event.ATTACHMENT_CHECK: (
+        "signatures of an attached PDF file checked: {why}",
+        "đã kiểm tra chữ ký số của tệp PDF đính kèm: {why}",
+    ),
     Event.BODY_PURGE: (
         "the bytes were removed after the time of keeping",
         "đã xóa nội dung sau thời hạn lưu giữ",
@@ -137,6 +142,7 @@ class Chapter:
     deliveries: tuple[Delivery, ...]
     lines: tuple[Line, ...]
     parts: tuple[PackagePart, ...] = ()  #: attachments that were uploaded separately
+    attachments: tuple[AttachmentReport, ...] = ()  #: all attachments, with their results
     message: MessageRecord | None = None  #: only for types other than edXML's own
     #: (type, key) of the business cases that it belongs to
     stories: tuple[tuple[str, str], ...] = ()
@@ -173,6 +179,7 @@ def tell(
             deliveries=tuple(d for d in history.deliveries if d.package_id == package.id),
             lines=tuple(sorted(lines[package.id], key=lambda line: line.at)),
             parts=tuple(history.parts.get(package.id, ())),
+            attachments=tuple(history.attachments.get(package.id, ())),
             message=history.messages.get(package.id),
             stories=tuple(history.stories.get(package.id, ())),
             fields=_fields(package, history, lang),

@@ -12,6 +12,7 @@ import msgspec
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.limits import Limits
 from axis.envelope.package import EDXML_ONLY, ParsedPackage, Steps, Types, finish, parse_steps
+from axis.envelope.screening import ScreenedAttachment, screen_package
 from axis.envelope.tree import parse_tree
 from axis.envelope.values import Envelope, Message
 from axis.errors import AxisError
@@ -29,6 +30,7 @@ class Inspection(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     signature: VerifiedSignature | AxisError
     #: the signature by legacy rules, if it fails the strict ones
     weak: VerifiedSignature | None = None
+    attachments: tuple[ScreenedAttachment, ...] = ()  #: those inside the package
 
     def verified(self) -> VerifiedSignature:
         """Return the verified signature.
@@ -103,7 +105,13 @@ def _steps(body: bytes, limits: Limits, second_opinion: bool, types: Types) -> S
     weak = None
     if isinstance(signature, AxisError) and not isinstance(package.envelope, Message):
         weak = _weak(body, package)
-    return Inspection(envelope=package.envelope, signature=signature, weak=weak)
+    # 4. The attachments, for executable content.
+    return Inspection(
+        envelope=package.envelope,
+        signature=signature,
+        weak=weak,
+        attachments=screen_package(package),
+    )
 
 
 def _weak(body: bytes, package: ParsedPackage) -> VerifiedSignature | None:

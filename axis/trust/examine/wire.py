@@ -12,6 +12,7 @@ from typing import Final
 
 import msgspec
 
+from axis.envelope.screening import ScreenedAttachment
 from axis.envelope.values import Envelope
 from axis.errors import AxisError, Refusal, error_of
 from axis.structs import ready
@@ -24,6 +25,7 @@ class _Answer(msgspec.Struct, frozen=True, array_like=True, gc=False):
     signature: VerifiedSignature | None = None
     weak: VerifiedSignature | None = None
     refusal: Refusal | None = None  #: error of the package, or of its signature
+    attachments: tuple[ScreenedAttachment, ...] = ()
 
 
 _ENCODER: Final = msgspec.msgpack.Encoder()
@@ -56,17 +58,17 @@ def _encodable_answer(answer: Inspection | AxisError) -> _Answer:
         return _Answer(refusal=answer.refusal)
     signature = answer.signature
     if isinstance(signature, AxisError):
-        return _Answer(answer.envelope, None, answer.weak, signature.refusal)
-    return _Answer(answer.envelope, signature, answer.weak)
+        return _Answer(answer.envelope, None, answer.weak, signature.refusal, answer.attachments)
+    return _Answer(answer.envelope, signature, answer.weak, None, answer.attachments)
 
 
 def _decoded_answer(told: _Answer) -> Inspection | AxisError:
     if told.envelope is None:
         return error_of(told.refusal) if told.refusal is not None else AxisError()
-    if told.signature is not None:
-        return Inspection(envelope=told.envelope, signature=told.signature, weak=told.weak)
-    error = error_of(told.refusal) if told.refusal is not None else AxisError()
-    return Inspection(envelope=told.envelope, signature=error, weak=told.weak)
+    signature = told.signature or (error_of(told.refusal) if told.refusal else AxisError())
+    return Inspection(
+        envelope=told.envelope, signature=signature, weak=told.weak, attachments=told.attachments
+    )
 
 
 def _answer_or_error(told: _Answer) -> _Answer:

@@ -25,8 +25,11 @@ from axis.ledger.entry import Sealer
 from axis.ledger.errors import NotaryBusyError
 from axis.operations.alerts.watch import Watch
 from axis.services.connection_checks import send_due_checks
-from axis.services.opening import open_sealer
+from axis.services.inspection.quarantine import apply_recent_blocks
+from axis.services.inspection.signatures import SignatureChecker
+from axis.services.opening import open_bodies, open_sealer
 from axis.services.people.reading_days import close_days
+from axis.services.trust_source import open_trust_source
 from axis.settings import Settings
 from axis.store.engine import open_engine, transaction
 from axis.store.errors import DatabaseUnavailableError
@@ -93,6 +96,21 @@ class Clock:
         follower = Follower(engine=self._engine, clock=self._clock)
         reports = ReportScheduler(engine=self._engine, settings=settings, clock=self._clock)
 
+        checker = SignatureChecker(
+            engine=self._engine,
+            settings=settings,
+            bodies=open_bodies(settings),
+            trust=open_trust_source(self._engine, settings),
+            clock=self._clock,
+        )
+
+        async def check_attachments() -> None:
+            await asyncio.to_thread(
+                apply_recent_blocks, self._engine, self._sealer, now=self._clock()
+            )
+            while await asyncio.to_thread(checker.check_next, self._sealer):
+                pass
+
         async def maintain() -> None:
             await asyncio.to_thread(close_days, self._engine, self._sealer, now=self._clock())
             await asyncio.to_thread(upkeep.round)
@@ -114,6 +132,7 @@ class Clock:
                 "OCSP", fetch_responses, every_s=min(OCSP_EVERY_S, settings.trust.fetch_every_s)
             ),
             _repeat("search and counts", index_and_count, every_s=settings.clock.interval_s),
+            _repeat("attachments", check_attachments, every_s=settings.attachments.every_s),
             _repeat("reports", write_reports, every_s=settings.reports.every_s),
         ]
         if settings.alerts.every_s > 0:
@@ -129,6 +148,7 @@ class Clock:
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
+            await asyncio.to_thread(checker.close)
 
     async def round(self) -> None:
         """Do everything that is due now, once.

@@ -23,8 +23,10 @@ from axis.delivery.states import OPEN
 from axis.delivery.values import Delivery
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentEnvelope
+from axis.errors import AxisError
 from axis.ledger.entry import Sealer
 from axis.services.dispatch.steps import INSTANT
+from axis.services.inspection.quarantine import quarantine_deliveries
 from axis.store.alarms import raise_alarm
 from axis.store.engine import transaction
 from axis.store.notifications import PendingNotification, pending_notifications
@@ -106,8 +108,9 @@ class _Recorded:
     judged_again: Collection[UUID] = ()  #: packages that were refused before and sent again
     saved: dict[UUID, Result] = field(default_factory=dict)
     deliveries: list[Delivery] = field(default_factory=list)
-    stopped: set[UUID] = field(default_factory=set)  #: deliveries that this batch recalled
+    stopped: set[UUID] = field(default_factory=set)  #: recalled or quarantined by this batch
     reopened: list[UUID] = field(default_factory=list)  #: deliveries of earlier packages
+    suspect: list[UUID] = field(default_factory=list)  #: new deliveries with harmful attachments
 
     def save(self, connection: sa.Connection, batch: Sequence[Records]) -> None:
         save_batch(connection, batch, judged_again=self.judged_again)
@@ -115,6 +118,11 @@ class _Recorded:
             records.package.id: (records.package, records.deliveries) for records in batch
         }
         self.deliveries += [delivery for records in batch for delivery in records.deliveries]
+        for records in batch:
+            if any(attachment.quarantined for attachment in records.attachments):
+                self.suspect += [delivery.id for delivery in records.deliveries]
+            else:
+                _warn_of_attachments(connection, records)
 
     def results(self) -> dict[UUID, Result]:
         """Return what senders may be told without reading it again."""
@@ -203,7 +211,11 @@ def _commit_once(
         done.reopened += send_again(connection, resent, sealer, now=at)
         done.reopened += recall_again(connection, resent, sealer, now=at)
 
-    # 6. Redelivered packages: a crash may have come after the commit and before the queues were
+    # 6. Deliveries with harmful attachments are parked before any receiver can see them.
+    if candidates := [*done.suspect, *done.reopened]:
+        done.stopped |= quarantine_deliveries(connection, candidates, sealer, now=now)
+
+    # 7. Redelivered packages: a crash may have come after the commit and before the queues were
     #    notified, so they are notified again.
     interrupted = [package_id for package_id in redelivered if package_id in accepted]
     return Committed(
@@ -246,6 +258,20 @@ def _raise_alarms(
                 "system": package.notice.system_id,
             },
         )
+
+
+def _warn_of_attachments(connection: sa.Connection, records: Records) -> None:
+    """Raise an alarm if a package with an executable is delivered because quarantine is off."""
+    package = records.package
+    for attachment in records.attachments:
+        if attachment.finding is not None and not attachment.finding.is_indeterminate:
+            warning = AxisError(
+                "attachment.executable-delivered",
+                name=attachment.label,
+                document=package.sign or str(package.id),
+                sha256=attachment.sha256.hex(),
+            )
+            raise_alarm(connection, warning.refusal, str(package.id), at=package.decided_at)
 
 
 def _judged_again(

@@ -33,6 +33,8 @@ class Reference:
     policy: Policy = OPEN
     groups: Groups = NO_GROUPS
     grace: timedelta = timedelta(0)  #: how long a closed office may still sign
+    blocked: frozenset[bytes] = frozenset()  #: SHA-256 of the files that an operator has blocked
+    is_upgraded: bool = False  #: the installation was in use before it inspected attachments
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,6 +8,7 @@ recognise a delivery by its id.
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 import logging
 import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
@@ -35,6 +36,7 @@ from axis.delivery.admission.admit import NO_PARTS
 from axis.delivery.lanes import Lane
 from axis.errors import AxisError, Fault
 from axis.ledger.entry import Sealer
+from axis.services.inspection.guard import AttachmentGuard
 from axis.store.bodies import Bodies
 from axis.store.deliveries import mark_offered
 from axis.store.engine import transaction
@@ -72,6 +74,7 @@ class Pipeline:
     bodies: Bodies
     reference: ReferenceSource
     examiners: Examiners
+    guard: AttachmentGuard
     sealer: Sealer
     consumer: BatchConsumer
     publisher: Publisher
@@ -212,10 +215,28 @@ class Pipeline:
             for place, notice in enumerate(notices):
                 if place not in answers:
                     parts = brought.get(notice.system_id, NO_PARTS)
-                    answers[place] = judge(
+                    judged = judge(
                         notice, examined.get(place), reference, now=self.clock(), parts=parts
                     )
+                    answers[place] = self._screen(judged, bodies.get(place, b""), reference)
         return [answers[place] for place in range(len(notices))]
+
+    def _screen(
+        self, judged: ValidatedPackage, body: bytes, reference: Reference
+    ) -> ValidatedPackage | AxisError:
+        """Complete the screening of an admitted package's attachments."""
+        if judged.admission is None:
+            return judged
+        policy = self.guard.choose_policy(reference.blocked, is_upgraded=reference.is_upgraded)
+        try:
+            admission = self.guard.inspect(judged.admission, body, judged.notice.system_id, policy)
+        except AxisError as error:
+            if error.fault is not Fault.INPUT:
+                return error
+            return dataclasses.replace(judged, admission=None, refusal=error.refusal)
+        if admission is judged.admission:
+            return judged
+        return dataclasses.replace(judged, admission=admission)
 
     def _sort_out(
         self, taken: Taken, notice: IntakeNotice, error: Exception, outcome: Outcome

@@ -109,6 +109,7 @@ def write_accepted(
             )
             for part in admission.parts
         ),
+        attachments=admission.attachments,
         answers=frozenset(
             answered_id for answered_id in envelope.answers if len(answered_id) <= _LONGEST_ID
         ),

@@ -14,6 +14,7 @@ from axis.directory.values import QUEUED
 from axis.envelope.limits import Limits
 from axis.envelope.types.registry import TypeRegistry
 from axis.services.trust_source import TrustSource
+from axis.store.attachments import find_upgrade_time, list_blocks
 from axis.store.directory import directory_version, load_directory, refresh_directory
 from axis.store.directory_groups import load_groups
 from axis.store.engine import reading, reference_versions, transaction
@@ -37,7 +38,7 @@ class ReferenceSource:
     ) -> None:
         self._engine = engine
         self._limits = limits
-        self._trust = TrustSource(engine, trust)
+        self.trust = TrustSource(engine, trust)
         self._policy = policy
         self._grace = grace
         self._reference: Reference | None = None
@@ -54,7 +55,7 @@ class ReferenceSource:
         with self._lock:
             with reading(self._engine) as connection:
                 versions = reference_versions(connection)
-                material = self._trust.current(connection)
+                material = self.trust.current(connection)
             if self._reference is None or versions != self._versions:
                 self._renew(material)
                 assert self._reference is not None  # noqa: S101  it was made a line before
@@ -78,6 +79,8 @@ class ReferenceSource:
                 grace=self._grace,
                 groups=load_groups(connection),
                 types=self._types(connection, versions[2]),
+                blocked=frozenset(block.sha256 for block in list_blocks(connection)),
+                is_upgraded=find_upgrade_time(connection) is not None,
             )
             self._versions = versions
             self._queued = frozenset(

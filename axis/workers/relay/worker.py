@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager, closing, suppress
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -20,6 +20,8 @@ from axis.broker.publisher import Publisher
 from axis.broker.topology import declare_system_queues, declare_topology, intake_queue
 from axis.delivery.lanes import Lane
 from axis.ledger.entry import Sealer
+from axis.services.inspection.guard import AttachmentGuard
+from axis.services.inspection.signatures import SignatureChecker
 from axis.settings import Settings
 from axis.store.bodies import Bodies
 from axis.store.errors import DatabaseUnavailableError
@@ -114,11 +116,19 @@ class Worker:
             intake_queue(lane),
             prefetch=relay.prefetch,
         )
+        checker = SignatureChecker(
+            engine=self.engine,
+            settings=self.settings,
+            bodies=self.bodies,
+            trust=self.reference.trust,
+            clock=self.clock,
+        )
         pipeline = Pipeline(
             engine=self.engine,
             bodies=self.bodies,
             reference=self.reference,
             examiners=self.examiners,
+            guard=AttachmentGuard(checker),
             sealer=self.sealer,
             consumer=consumer,
             publisher=publisher,
@@ -127,11 +137,13 @@ class Worker:
             urgent=lane is Lane.EXPRESS,
         )
         await consumer.start()
-        async with _flushing(pipeline):
-            line = BatchQueue(relay.batch)
-            await side_by_side(
-                self._examine(pipeline, consumer, line, stop), self._finish(pipeline, line, stop)
-            )
+        with closing(checker):
+            async with _flushing(pipeline):
+                line = BatchQueue(relay.batch)
+                await side_by_side(
+                    self._examine(pipeline, consumer, line, stop),
+                    self._finish(pipeline, line, stop),
+                )
 
     async def _examine(
         self, pipeline: Pipeline, consumer: BatchConsumer, line: BatchQueue, stop: asyncio.Event

@@ -22,12 +22,14 @@ from axis.services.consistency.check import check
 from axis.services.dispatch.acts import Act as Order
 from axis.services.dispatch.acts import Order as Ordered
 from axis.services.dispatch.acts import perform
+from axis.services.inspection.guard import AttachmentGuard
+from axis.services.inspection.signatures import SignatureChecker
 from axis.services.intake.identity import NAMESPACE
 from axis.services.intake.submit import submit
 from axis.services.mailbox import take
 from axis.services.retention.classes import classes
 from axis.services.retention.purge import purge
-from axis.settings import RetentionSettings
+from axis.settings import RetentionSettings, Settings
 from axis.store import webhooks
 from axis.store.deliveries import Round, mark_offered, save_round
 from axis.store.engine import transaction
@@ -135,6 +137,13 @@ def work_off(
 
     queues: Any = broker
     judged: list[UUID] = []
+    checker = SignatureChecker(
+        engine=axis.engine,
+        settings=Settings(),
+        bodies=axis.bodies,
+        trust=references.trust,
+        clock=lambda: now,
+    )
     for lane in Lane:
         batch = broker.take(intake_queue(lane))
         if not batch:
@@ -144,6 +153,7 @@ def work_off(
             bodies=axis.bodies,
             reference=references,
             examiners=_EXAMINERS,
+            guard=AttachmentGuard(checker),
             sealer=axis.sealer,
             consumer=queues,
             publisher=queues,

@@ -1,0 +1,207 @@
+"""``axis attachment``: check the signatures of PDF files, and block harmful files."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import click
+
+from axis.commands.language import translate
+from axis.commands.output import json_option, rows_option, say, show_line, show_object, show_rows
+from axis.commands.session import Session
+
+if TYPE_CHECKING:
+    from axis.errors import Lang
+    from axis.trust.attachments import AttachmentReport
+
+_DIGEST: Final = re.compile(r"(?:sha256:)?([0-9a-f]{64})", re.IGNORECASE)
+
+
+@click.command
+@click.argument(
+    "files",
+    metavar="FILE…",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    nargs=-1,
+    required=True,
+)
+@click.option(
+    "--trust",
+    type=click.Path(exists=True, file_okay=False, path_type=Path),
+    required=True,
+    metavar="DIR",
+    help="Folder with anchors/, intermediates/ and crls/, laid out like certs/.",
+)
+@click.option("--skip-revocation", is_flag=True, help="Do not check certificates for revocation.")
+@json_option
+@click.pass_obj
+@click.pass_context
+def check(
+    context: click.Context,
+    session: Session,
+    files: tuple[Path, ...],
+    trust: Path,
+    skip_revocation: bool,
+    as_json: bool,
+) -> None:
+    """Check the signatures inside PDF files, and screen any file for executable content.
+
+    Each file is valid, invalid, unsigned or indeterminate. Certificates are validated at the time
+    of signing, and nothing is downloaded. The exit code is 0 if all files are valid, 1 if any is
+    invalid, unsigned or executable, and otherwise 3.
+
+    \b
+    Examples:
+      axis attachment check quyet-dinh.pdf --trust certs
+      axis attachment check inbox/*.pdf --trust certs --skip-revocation --json
+    """
+    from axis.envelope.screening import FindingCode
+    from axis.services.inspection.pdf_process import PdfReaderProcess
+    from axis.services.inspection.reports import check_local_file
+    from axis.trust.material import load_material
+    from axis.trust.pdf.validation import PdfValidator
+
+    validator = PdfValidator(load_material(trust), check_revocation=not skip_revocation)
+    outcomes: set[str | None] = set()
+    with PdfReaderProcess() as reader:
+        for path in files:
+            report = check_local_file(path, reader, validator, now=datetime.now(UTC))
+            outcomes |= {report.status, report.finding}
+            _show_report(report, session.lang, as_json=as_json)
+    if outcomes & {"invalid", "unsigned", FindingCode.EXECUTABLE}:
+        context.exit(1)
+    if "indeterminate" in outcomes:
+        context.exit(3)
+
+
+def _show_report(report: AttachmentReport, lang: Lang, *, as_json: bool) -> None:
+    from msgspec.structs import asdict
+
+    from axis.trust.attachments import describe_report
+
+    explanation = report.explain_finding() or report.explain_reason()
+    assert explanation is not None  # noqa: S101  a local file is never pending
+    if as_json:
+        fields = asdict(report)
+        del fields["content_id"]
+        show_object({"file": fields.pop("name"), **fields, "text": explanation.text(lang)})
+        return
+    for line in describe_report(report, lang):
+        show_line(f"  {line}" if line.startswith("- ") else line)
+    if report.status != "valid" or report.finding:
+        show_line(f"  {explanation.code} → {explanation.hint(lang)}")
+
+
+def _parse_digest(_context: click.Context, _parameter: click.Parameter, value: str) -> str:
+    """Return the SHA-256, in hexadecimal, of a file that is given by its path or its digest."""
+    if match := _DIGEST.fullmatch(value.strip()):
+        return match[1].lower()
+    if not Path(value).is_file():
+        raise click.BadParameter(translate("give the path of a file, or its SHA-256 (64 digits)"))
+    with Path(value).open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+_file_argument = click.argument("sha256", metavar="FILE|SHA256", callback=_parse_digest)
+
+
+@click.command
+@_file_argument
+@click.option("--why", help="The reason, for the ledger. Required with --yes.")
+@click.option("--yes", is_flag=True, help="Block the file. Without it, only list its deliveries.")
+@rows_option
+@click.pass_obj
+def block(session: Session, sha256: str, why: str | None, yes: bool, as_json: bool) -> None:
+    """List who has already received a file, and quarantine its remaining deliveries.
+
+    The file is also found inside ZIP files. Packages that contain it later are quarantined too.
+
+    \b
+    Examples:
+      axis attachment block "Chi thi.pdf"  # only lists
+      axis attachment block "Chi thi.pdf" --why "malware, ticket 41" --yes --csv > call.csv
+    """
+    from axis.services.inspection.quarantine import block_file, list_recipients
+    from axis.services.people.account import account
+
+    if yes and not why:
+        raise click.UsageError(translate("--yes requires --why"))
+    digest, now = bytes.fromhex(sha256), datetime.now(UTC)
+    stopped = set()
+    if yes and why:
+        stopped = block_file(
+            session.engine, session.sealer, digest, who=account(), why=why, now=now
+        )
+    found = list_recipients(session.engine, digest, now=now)
+    rows = [
+        {
+            "delivery_id": recipient.delivery.id,
+            "package_id": recipient.package.id,
+            "sign": recipient.package.sign,
+            "from": recipient.package.sender,
+            "to": recipient.delivery.address,
+            "name": recipient.office_name,
+            "system": recipient.delivery.system_id,
+            "state": recipient.delivery.state.value,
+            "cause": recipient.delivery.held_reason,
+            "received": recipient.delivery.fetched_at is not None,
+            "fetched_at": recipient.delivery.fetched_at,
+        }
+        for recipient in found
+    ]
+    if rows:
+        columns = ("sign", "from", "to", "name", "state", "fetched_at")
+        show_rows(rows, as_json=as_json, columns=columns)
+    received = sum(recipient.delivery.fetched_at is not None for recipient in found)
+    say(
+        "deliveries with this file: {all}; already received: {received}",
+        all=len(rows),
+        received=received,
+    )
+    if yes:
+        say("the file is blocked; deliveries stopped: {count}", count=len(stopped))
+    else:
+        say("to stop the remaining and all future deliveries, repeat this with --why and --yes")
+
+
+@click.command
+@_file_argument
+@click.pass_obj
+def unblock(session: Session, sha256: str) -> None:
+    """Stop quarantining new packages that contain a file.
+
+    Deliveries that are already in quarantine stay there until you run axis release.
+
+    \b
+    Examples:
+      axis attachment unblock "Chi thi.pdf" --why "false alarm"
+      axis attachment unblock 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
+    """
+    from axis.services.inspection.quarantine import unblock_file
+
+    unblock_file(session.engine, bytes.fromhex(sha256))
+    say("the file is no longer blocked; axis stuck --cause quarantined lists what to release")
+
+
+@click.command
+@rows_option
+@click.pass_obj
+def blocked(session: Session, as_json: bool) -> None:
+    """List the blocked files.
+
+    \b
+    Examples:
+      axis attachment blocked
+      axis attachment blocked --json
+    """
+    from axis.services.inspection.quarantine import list_blocks
+
+    rows = [
+        {"sha256": block.sha256.hex(), "at": block.at, "who": block.who, "why": block.why}
+        for block in list_blocks(session.engine)
+    ]
+    show_rows(rows, as_json=as_json, columns=("sha256", "at", "who", "why"))

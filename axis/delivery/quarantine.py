@@ -1,0 +1,62 @@
+"""The rules that decide which attachments put their deliveries into quarantine."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Final
+
+import msgspec
+
+from axis.delivery.states import FINAL
+from axis.delivery.values import Delivery
+from axis.envelope.screening import AttachmentFinding, FindingCode, ScreenedAttachment
+
+QUARANTINED: Final = "quarantined"  #: the cause of a parked delivery
+
+#: Findings that stop a delivery only if the operator has chosen to quarantine executables.
+_OPTIONAL: Final = frozenset({FindingCode.EXECUTABLE, FindingCode.ARCHIVE_UNREADABLE})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class QuarantinePolicy:
+    """What an installation quarantines."""
+
+    quarantines_executables: bool = True  #: False: they are delivered with a warning
+    blocked: frozenset[bytes] = frozenset()  #: SHA-256 of the files that an operator has blocked
+
+    def apply(
+        self, attachment: ScreenedAttachment, scanned: AttachmentFinding | None = None
+    ) -> ScreenedAttachment:
+        """Return an attachment with its most serious finding, and whether it is quarantined.
+
+        Args:
+            attachment: the result of the screening.
+            scanned: the finding of the virus scanner, if there is one.
+        """
+        finding = attachment.finding
+        is_executable = finding is not None and finding.code is FindingCode.EXECUTABLE
+        if attachment.sha256 in self.blocked or not self.blocked.isdisjoint(attachment.members):
+            finding = AttachmentFinding(FindingCode.BLOCKED)
+        elif scanned is not None and not (scanned.is_indeterminate and is_executable):
+            finding = scanned
+        if finding is None:
+            return attachment
+        stops = finding.code is not FindingCode.ARCHIVE_UNSUPPORTED and (
+            self.quarantines_executables or finding.code not in _OPTIONAL or scanned is not None
+        )
+        return msgspec.structs.replace(attachment, finding=finding, quarantined=stops)
+
+
+def can_quarantine(delivery: Delivery) -> bool:
+    """Return whether a delivery is unfinished and not yet in quarantine."""
+    return delivery.state not in FINAL and delivery.held_reason != QUARANTINED
+
+
+def selects_quarantine(selection: Mapping[str, object]) -> bool:
+    """Return whether an operator's filter names quarantined deliveries deliberately.
+
+    A release of everything for an office or a system must not release malware along with it.
+    """
+    is_specific = not selection.keys().isdisjoint({"ids", "package_id", "document"})
+    return is_specific or selection.get("cause") == QUARANTINED

@@ -1,0 +1,1 @@
+"""Inspect attachments: report on the signatures of PDF files, and stop malware."""

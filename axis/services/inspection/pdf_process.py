@@ -1,0 +1,171 @@
+"""Read PDF files in a child process with limits on CPU time and memory.
+
+The parent sends each file as a length and its bytes, and the child answers in the same way with
+MessagePack. A file that exceeds a limit ends the child, and the next file gets a new one.
+"""
+
+from __future__ import annotations
+
+import io
+import logging
+import os
+import signal
+import struct
+import subprocess
+import sys
+import threading
+import warnings
+from contextlib import suppress
+from typing import IO, Final, Self
+
+import msgspec
+
+from axis.envelope.errors import EnvelopeError
+from axis.envelope.unzip import ZipLimits, unwrap
+from axis.errors import AxisError
+from axis.trust.pdf.values import MAX_PDF_BYTES, PdfFacts, SignatureReason
+
+CPU_S: Final = 5.0  #: CPU time for one file
+MEMORY_BYTES: Final = 450 * 1024 * 1024  #: address space of the child
+#: The child only computes, so this limit is reached only if the machine is overloaded.
+_WALL_S: Final = 120.0
+_LENGTH: Final = struct.Struct(">Q")
+
+
+class PdfReaderProcess:
+    """Reads PDF files one at a time; the child starts with the first file that needs it."""
+
+    def __init__(self, *, cpu_s: float = CPU_S) -> None:
+        self._cpu_s = cpu_s
+        self._child: subprocess.Popen[bytes] | None = None
+        self._lock = threading.Lock()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_error: object) -> None:
+        self.close()
+
+    def read(self, data: bytes) -> PdfFacts:
+        """Return the facts about a PDF file, or about a ZIP file that wraps one.
+
+        Raises:
+            AxisError: ``attachment.checker-unavailable``: the child cannot be started.
+        """
+        if not data.startswith(b"PK") and b"%%EOF" not in data:
+            return PdfFacts(reasons=(SignatureReason.UNREADABLE,))
+        with self._lock:
+            if self._child is not None and self._child.poll() is not None:
+                self._stop()
+            child = self._child = self._child or self._start()
+            watchdog = threading.Timer(_WALL_S, child.kill)
+            watchdog.daemon = True
+            watchdog.start()
+            try:
+                assert child.stdin is not None and child.stdout is not None  # noqa: S101, PT018
+                _send(child.stdin, data)
+                return msgspec.msgpack.decode(_receive(child.stdout), type=PdfFacts)
+            except (OSError, EOFError, msgspec.DecodeError):
+                self._stop()
+                return PdfFacts(reasons=(SignatureReason.RESOURCE_LIMIT,))
+            finally:
+                watchdog.cancel()
+
+    def close(self) -> None:
+        """End the child, after the file that it is reading."""
+        with self._lock:
+            self._stop()
+
+    def _start(self) -> subprocess.Popen[bytes]:
+        # -P keeps a folder named "axis" in the working directory from being imported.
+        command = [sys.executable, "-P", "-m", __name__, str(self._cpu_s)]
+        try:
+            self._child = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+            assert self._child.stdout is not None  # noqa: S101
+            _receive(self._child.stdout)
+        except (OSError, EOFError) as error:
+            self._stop()
+            raise AxisError("attachment.checker-unavailable") from error
+        return self._child
+
+    def _stop(self) -> None:
+        child, self._child = self._child, None
+        if child is not None:
+            child.kill()
+            with suppress(OSError), child:  # closes the pipes and waits
+                pass
+
+
+def _send(pipe: IO[bytes], message: bytes) -> None:
+    pipe.write(_LENGTH.pack(len(message)))
+    pipe.write(message)
+    pipe.flush()
+
+
+def _receive(pipe: IO[bytes]) -> bytes:
+    header = pipe.read(_LENGTH.size)
+    if len(header) < _LENGTH.size or (size := _LENGTH.unpack(header)[0]) > MAX_PDF_BYTES:
+        raise EOFError
+    message = pipe.read(size)
+    if len(message) < size:
+        raise EOFError
+    return message
+
+
+def _serve(cpu_s: float) -> None:
+    """Answer requests until the parent closes the pipe."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # only the parent ends this process
+    warnings.simplefilter("ignore")
+    logging.disable()
+    from axis.trust.pdf.reading import read_pdf
+
+    _limit_process()
+    _send(sys.stdout.buffer, b"")
+    while True:
+        try:
+            data = _receive(sys.stdin.buffer)
+        except EOFError:
+            return
+        _limit_cpu(cpu_s)
+        try:
+            facts = read_pdf(_unwrap(data))
+        except MemoryError:
+            return
+        except EnvelopeError as error:
+            is_large = error.facts.get("rule") == "zip: entry_bytes"
+            reason = SignatureReason.TOO_LARGE if is_large else SignatureReason.UNREADABLE
+            facts = PdfFacts(reasons=(reason,))
+        except Exception:  # parsers raise almost any exception for a malformed file
+            facts = PdfFacts(reasons=(SignatureReason.UNREADABLE,))
+        _limit_cpu(0)
+        del data
+        _send(sys.stdout.buffer, msgspec.msgpack.encode(facts))
+
+
+def _limit_process() -> None:
+    """Lower this process's priority and limit its memory; Windows has only the parent's timer."""
+    if sys.platform != "win32":
+        import resource
+
+        os.nice(10)  # deliveries come first
+        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core dump would contain the document
+        with suppress(ValueError):  # macOS does not support this limit
+            resource.setrlimit(resource.RLIMIT_AS, (MEMORY_BYTES, MEMORY_BYTES))
+
+
+def _limit_cpu(seconds: float) -> None:
+    """End this process after so much further CPU time; 0 removes the limit."""
+    if sys.platform != "win32":
+        signal.setitimer(signal.ITIMER_PROF, seconds)
+
+
+def _unwrap(data: bytes) -> bytes:
+    if not data.startswith(b"PK"):
+        return data
+    _, pieces = unwrap(io.BytesIO(data), ZipLimits(entry_bytes=MAX_PDF_BYTES))
+    return b"".join(pieces)
+
+
+if __name__ == "__main__":
+    with suppress(BrokenPipeError):
+        _serve(float(sys.argv[1]))

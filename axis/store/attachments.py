@@ -1,0 +1,378 @@
+"""The attachments of accepted packages, their signature reports, and blocked files."""
+
+from __future__ import annotations
+
+import hashlib
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any, Final
+from uuid import UUID
+
+import msgspec
+import sqlalchemy as sa
+
+from axis.envelope.screening import AttachmentFinding, FindingCode, ScreenedAttachment
+from axis.store.bulk import NewRows, driver_types, upsert
+from axis.store.directory import holds
+from axis.store.tables.attachments import (
+    ARCHIVE_MEMBER,
+    ATTACHMENT_UPGRADE,
+    BLOCKED_FILE,
+    PACKAGE_ATTACHMENT,
+    SIGNATURE_EVIDENCE,
+    SIGNATURE_REPORT,
+)
+from axis.store.tables.delivery import DELIVERY, PACKAGE
+from axis.store.tables.directory import OFFICE_CODE
+from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_INBOX
+from axis.store.tables.trust import CERTIFICATE_BINDING
+from axis.store.trust import raise_registry_version
+from axis.trust.attachments import PENDING, AttachmentReport
+from axis.trust.pdf.values import SignatureReport
+
+_COLUMNS: Final = (
+    *("package_id", "position", "content_id", "name", "digest", "size_bytes"),
+    *("finding", "finding_detail", "quarantined", "check_due_at"),
+)
+#: During a rolling upgrade, relays of the earlier version still record packages.
+_UPGRADE_PERIOD: Final = timedelta(days=7)
+_CHUNK: Final = 5000
+_ATTACHMENT: Final = PACKAGE_ATTACHMENT.c
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DueCheck:
+    """A PDF attachment whose signatures are due to be checked."""
+
+    package_id: UUID
+    package_sha256: bytes
+    accepted_at: datetime
+    position: int
+    content_id: str
+    sha256: bytes
+    size_bytes: int
+    report_id: bytes | None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StoredReport:
+    """A signature report; its id is the SHA-256 of its stored JSON."""
+
+    id: bytes
+    report: SignatureReport
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FileBlock:
+    """An operator's decision to quarantine every package that contains a file."""
+
+    sha256: bytes
+    at: datetime
+    who: str
+    why: str
+
+
+def build_attachment_rows(
+    packages: Iterable[tuple[UUID, datetime, Sequence[ScreenedAttachment]]],
+) -> NewRows:
+    """Return the rows for the attachments of packages, given with their time of acceptance."""
+    rows = [
+        (
+            *(package_id, position, item.content_id, item.name, item.sha256, item.size_bytes),
+            *((item.finding.code.value, item.finding.detail) if item.finding else (None, None)),
+            *(item.quarantined, at if item.is_pdf else None),
+        )
+        for package_id, at, attachments in packages
+        for position, item in enumerate(attachments)
+    ]
+    return NewRows(PACKAGE_ATTACHMENT.name, driver_types(PACKAGE_ATTACHMENT, _COLUMNS), rows)
+
+
+def add_attachments(connection: sa.Connection, new: NewRows) -> None:
+    """Insert the rows of :func:`build_attachment_rows` one by one."""
+    if new.rows:
+        rows = [dict(zip(_COLUMNS, row, strict=True)) for row in new.rows]
+        connection.execute(sa.insert(PACKAGE_ATTACHMENT), rows)
+
+
+def add_archive_members(
+    connection: sa.Connection, attachments: Iterable[ScreenedAttachment]
+) -> None:
+    """Record which files the archives contain."""
+    pairs = sorted({(member, item.sha256) for item in attachments for member in item.members})
+    if pairs:
+        rows = [{"digest": member, "archive_digest": archive} for member, archive in pairs]
+        connection.execute(upsert(connection, ARCHIVE_MEMBER).on_conflict_do_nothing(), rows)
+
+
+def list_attachments(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> dict[UUID, list[AttachmentReport]]:
+    """Return the attachments with their current results, for the packages that have some."""
+    query = (
+        sa.select(PACKAGE_ATTACHMENT, SIGNATURE_REPORT.c.report)
+        .outerjoin(SIGNATURE_REPORT, SIGNATURE_REPORT.c.id == _ATTACHMENT.report_id)
+        .where(_ATTACHMENT.package_id.in_(package_ids))
+        .order_by(_ATTACHMENT.package_id, _ATTACHMENT.position)
+    )
+    found = defaultdict(list)
+    for row in connection.execute(query):
+        finding = row.finding and AttachmentFinding(FindingCode(row.finding), row.finding_detail)
+        listed = AttachmentReport(
+            content_id=row.content_id,
+            name=row.name,
+            sha256=row.digest.hex(),
+            size_bytes=row.size_bytes,
+            status=PENDING if row.check_due_at else None,
+        )
+        found[row.package_id].append(listed.with_results(_decode(row.report), finding))
+    return dict(found)
+
+
+def filter_quarantined(connection: sa.Connection, delivery_ids: Collection[UUID]) -> list[UUID]:
+    """Return those of the deliveries whose packages have a quarantined attachment."""
+    ids = list(delivery_ids)
+    has_one = sa.exists().where(
+        _ATTACHMENT.package_id == DELIVERY.c.package_id, _ATTACHMENT.quarantined
+    )
+    return [
+        delivery_id
+        for start in range(0, len(ids), _CHUNK)
+        for delivery_id in connection.scalars(
+            sa.select(DELIVERY.c.id).where(DELIVERY.c.id.in_(ids[start : start + _CHUNK]), has_one)
+        )
+    ]
+
+
+def find_upgrade_time(connection: sa.Connection) -> datetime | None:
+    """Return when the installation began to inspect attachments; None if it always has."""
+    return connection.scalar(sa.select(ATTACHMENT_UPGRADE.c.at))
+
+
+# --- signature reports ---------------------------------------------------------------------------
+
+
+def find_due_check(connection: sa.Connection, *, now: datetime) -> DueCheck | None:
+    """Return the attachment whose check has been due the longest."""
+    query = (
+        sa.select(
+            *(_ATTACHMENT.package_id, _ATTACHMENT.position, _ATTACHMENT.content_id),
+            *(_ATTACHMENT.digest.label("sha256"), _ATTACHMENT.size_bytes, _ATTACHMENT.report_id),
+            PACKAGE.c.digest.label("package_sha256"),
+            PACKAGE.c.decided_at.label("accepted_at"),
+        )
+        .join(PACKAGE, PACKAGE.c.id == _ATTACHMENT.package_id)
+        .where(_ATTACHMENT.check_due_at.is_not(None), _ATTACHMENT.check_due_at <= now)
+        .order_by(_ATTACHMENT.check_due_at)
+        .limit(1)
+    )
+    row = connection.execute(query).first()
+    return None if row is None else DueCheck(**row._asdict())
+
+
+def schedule_check(
+    connection: sa.Connection, check: DueCheck, report_id: bytes | None, due_at: datetime | None
+) -> bool:
+    """Set the report of an attachment and its next check; return whether the report changed."""
+    result = connection.execute(
+        sa.update(PACKAGE_ATTACHMENT)
+        .where(_ATTACHMENT.package_id == check.package_id, _ATTACHMENT.position == check.position)
+        .where(_ATTACHMENT.report_id.is_not_distinct_from(check.report_id))
+        .values(report_id=report_id, check_due_at=due_at)
+    )
+    return bool(result.rowcount) and report_id != check.report_id
+
+
+def find_latest_report(connection: sa.Connection, sha256: bytes) -> StoredReport | None:
+    """Return the latest report about a file."""
+    row = connection.execute(
+        sa.select(SIGNATURE_REPORT.c.id, SIGNATURE_REPORT.c.report)
+        .where(SIGNATURE_REPORT.c.digest == sha256)
+        .order_by(SIGNATURE_REPORT.c.checked_at.desc())
+        .limit(1)
+    ).first()
+    if row is None:
+        return None
+    return StoredReport(id=row.id, report=msgspec.json.decode(row.report, type=SignatureReport))
+
+
+def add_report(
+    connection: sa.Connection,
+    sha256: bytes,
+    report: SignatureReport,
+    evidence: Mapping[str, tuple[str, bytes]],
+) -> StoredReport:
+    """Save a report about a file, and those of its certificates and CRLs that are new."""
+    encoded = msgspec.json.encode({"sha256": sha256.hex(), **msgspec.structs.asdict(report)})
+    report_id = hashlib.sha256(encoded).digest()
+    connection.execute(
+        upsert(connection, SIGNATURE_REPORT)
+        .values(id=report_id, digest=sha256, report=encoded)
+        .values(checked_at=report.checked_at, status=report.status.value)
+        .on_conflict_do_nothing()
+    )
+    wanted = {bytes.fromhex(digest): value for digest, value in evidence.items()}
+    key = SIGNATURE_EVIDENCE.c.digest
+    stored = set(connection.scalars(sa.select(key).where(key.in_(wanted))))
+    for digest in sorted(wanted.keys() - stored):
+        kind, der = wanted[digest]
+        new = upsert(connection, SIGNATURE_EVIDENCE).values(digest=digest, kind=kind, der=der)
+        connection.execute(new.on_conflict_do_nothing())
+    return StoredReport(id=report_id, report=report)
+
+
+def read_report_files(connection: sa.Connection, report_ids: Collection[bytes]) -> dict[str, bytes]:
+    """Return reports and the data that they rely on, as files named by their SHA-256."""
+    files: dict[str, bytes] = {}
+    used: set[bytes] = set()
+    query = sa.select(SIGNATURE_REPORT).where(SIGNATURE_REPORT.c.id.in_(report_ids))
+    for row in connection.execute(query.order_by(SIGNATURE_REPORT.c.checked_at)):
+        files[f"{row.id.hex()}.json"] = row.report
+        used.update(map(bytes.fromhex, msgspec.json.decode(row.report)["evidence"]))
+    query = sa.select(SIGNATURE_EVIDENCE).where(SIGNATURE_EVIDENCE.c.digest.in_(used))
+    for row in connection.execute(query.order_by(SIGNATURE_EVIDENCE.c.digest)):
+        files[f"{row.digest.hex()}.{row.kind}"] = row.der
+    return files
+
+
+def find_seal_office(connection: sa.Connection, certificate: bytes, *, at: datetime) -> str | None:
+    """Return the code of the office for which a certificate was last registered."""
+    binding = CERTIFICATE_BINDING.c
+    code: str | None = connection.scalar(
+        sa.select(OFFICE_CODE.c.code)
+        .join(CERTIFICATE_BINDING, binding.office_id == OFFICE_CODE.c.office_id)
+        .where(binding.certificate_sha256 == certificate, holds(OFFICE_CODE, at))
+        .where(sa.or_(binding.valid_to.is_(None), binding.valid_to > at))
+        .order_by(binding.valid_from.desc(), OFFICE_CODE.c.id)
+        .limit(1)
+    )
+    return code
+
+
+def count_signature_statuses(
+    connection: sa.Connection, *, begin: datetime, end: datetime
+) -> list[tuple[str, str, int]]:
+    """Count the PDF files accepted in a period, by sending office and status."""
+    status = sa.func.coalesce(SIGNATURE_REPORT.c.status, sa.literal_column(f"'{PENDING}'"))
+    query = (
+        sa.select(PACKAGE.c.sender_office, status, sa.func.count())
+        .join(PACKAGE_ATTACHMENT, _ATTACHMENT.package_id == PACKAGE.c.id)
+        .outerjoin(SIGNATURE_REPORT, SIGNATURE_REPORT.c.id == _ATTACHMENT.report_id)
+        .where(PACKAGE.c.decided_at >= begin, PACKAGE.c.decided_at < end)
+        .where(sa.or_(_ATTACHMENT.report_id.is_not(None), _ATTACHMENT.check_due_at.is_not(None)))
+        .group_by(PACKAGE.c.sender_office, status)
+    )
+    return [(office, name, count) for office, name, count in connection.execute(query)]
+
+
+def find_oldest_unchecked(connection: sa.Connection) -> datetime | None:
+    """Return since when the oldest attachment has been due for its check."""
+    due = _ATTACHMENT.check_due_at
+    return connection.scalar(sa.select(due).where(due.is_not(None)).order_by(due).limit(1))
+
+
+def _decode(encoded: bytes | None) -> SignatureReport | None:
+    return None if encoded is None else msgspec.json.decode(encoded, type=SignatureReport)
+
+
+# --- blocked files -------------------------------------------------------------------------------
+
+
+def add_block(connection: sa.Connection, block: FileBlock) -> None:
+    """Block a file, and make the relays reload the list."""
+    raise_registry_version(connection)
+    values = {"at": block.at, "who": block.who, "why": block.why}
+    new = upsert(connection, BLOCKED_FILE).values(digest=block.sha256, **values)
+    connection.execute(new.on_conflict_do_update(index_elements=["digest"], set_=values))
+
+
+def remove_block(connection: sa.Connection, sha256: bytes) -> bool:
+    """Remove a file from the list; return whether it was blocked."""
+    raise_registry_version(connection)
+    delete = sa.delete(BLOCKED_FILE).where(BLOCKED_FILE.c.digest == sha256)
+    return bool(connection.execute(delete).rowcount)
+
+
+def list_blocks(connection: sa.Connection, *, since: datetime | None = None) -> list[FileBlock]:
+    """Return the blocked files, the oldest block first."""
+    query = sa.select(BLOCKED_FILE).order_by(BLOCKED_FILE.c.at)
+    if since is not None:
+        query = query.where(BLOCKED_FILE.c.at >= since)
+    return [
+        FileBlock(sha256=row.digest, at=row.at, who=row.who, why=row.why)
+        for row in connection.execute(query)
+    ]
+
+
+def find_packages_with(connection: sa.Connection, sha256: bytes) -> set[UUID]:
+    """Return the packages that contain a file, as an attachment or inside a ZIP file."""
+    return set(connection.scalars(sa.select(_ATTACHMENT.package_id).where(_contains(sha256))))
+
+
+def mark_blocked(connection: sa.Connection, sha256: bytes, *, again: bool) -> set[UUID]:
+    """Mark the attachments that contain a file as blocked, and return their packages.
+
+    Without ``again``, attachments that are already marked are left out.
+    """
+    code = FindingCode.BLOCKED.value
+    update = sa.update(PACKAGE_ATTACHMENT).where(_contains(sha256))
+    if not again:
+        update = update.where(_ATTACHMENT.finding.is_distinct_from(code))
+    update = update.values(finding=code, finding_detail="", quarantined=True)
+    return set(connection.scalars(update.returning(_ATTACHMENT.package_id)))
+
+
+def find_older_packages_with(connection: sa.Connection, sha256: bytes) -> dict[UUID, int]:
+    """Return the packages from before the upgrade that have a file attached, with its position.
+
+    Only their ledger entries name their attachments, so this reads the whole ledger.
+    """
+    upgraded_at = find_upgrade_time(connection)
+    if upgraded_at is None:
+        return {}
+    name, found = f"sha256:{sha256.hex()}", {}
+    for table in (LEDGER_INBOX, LEDGER_ENTRY):  # in the order in which entries move
+        query = (
+            sa.select(table.c.package_id, table.c.opening)
+            .join(PACKAGE, PACKAGE.c.id == table.c.package_id)
+            .where(table.c.delivery_id.is_(None), _has_bytes(connection, table.c.opening, name))
+            .where(PACKAGE.c.accepted, PACKAGE.c.decided_at < upgraded_at + _UPGRADE_PERIOD)
+            .where(
+                ~sa.exists().where(
+                    _ATTACHMENT.package_id == PACKAGE.c.id, _ATTACHMENT.digest == sha256
+                )
+            )
+        )
+        for package_id, opening in connection.execute(query):
+            parts = msgspec.json.decode(opening).get("parts", "").split(",")
+            if name in parts:
+                found[package_id] = parts.index(name)
+    return found
+
+
+def index_older_packages(
+    connection: sa.Connection, sha256: bytes, positions: Mapping[UUID, int]
+) -> None:
+    """Add a row for a file to each package that :func:`find_older_packages_with` returned."""
+    rows = [
+        {"package_id": package_id, "position": position, "content_id": sha256.hex()[:12]}
+        for package_id, position in positions.items()
+    ]
+    if rows:
+        new = upsert(connection, PACKAGE_ATTACHMENT).values(digest=sha256, quarantined=False)
+        connection.execute(new.on_conflict_do_nothing(), rows)
+
+
+def _contains(sha256: bytes) -> sa.ColumnElement[bool]:
+    archives = sa.select(ARCHIVE_MEMBER.c.archive_digest).where(ARCHIVE_MEMBER.c.digest == sha256)
+    itself = sa.select(sa.literal(sha256, sa.LargeBinary))
+    return _ATTACHMENT.digest.in_(sa.union_all(archives, itself))
+
+
+def _has_bytes(connection: sa.Connection, column: Any, text: str) -> sa.ColumnElement[bool]:
+    wanted = sa.literal(text.encode(), sa.LargeBinary)
+    if connection.dialect.name == "sqlite":
+        return sa.func.instr(column, wanted) > 0
+    return sa.func.pg_catalog.position(column, wanted) > 0

@@ -1,0 +1,74 @@
+"""Create PDF files and sign them as offices do, for the demo and for tests."""
+
+from __future__ import annotations
+
+import io
+import logging
+import warnings
+from datetime import UTC, datetime
+from typing import Any
+
+from asn1crypto import keys, x509
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+
+from axis.formats.pdf import ReportPdf
+from axis.trust.certificates import Certificate
+from axis.trust.keys import PrivateKey
+
+with warnings.catch_warnings():
+    warnings.filterwarnings("ignore", "DSA is deprecated")  # pyHanko imports it
+    from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
+    from pyhanko.pdf_utils.reader import PdfFileReader
+    from pyhanko.pdf_utils.writer import copy_into_new_writer
+    from pyhanko.sign import fields, signers, timestamps
+    from pyhanko_certvalidator.registry import SimpleCertificateStore
+
+# pyHanko warns when a copy destroys signatures, which is the purpose of resave_pdf.
+logging.getLogger("pyhanko.pdf_utils.writer").setLevel(logging.ERROR)
+
+
+def create_pdf(text: str) -> bytes:
+    """Return a PDF file with one page of text."""
+    pdf = ReportPdf(text, lang="vi", made_at=datetime.now(UTC))
+    pdf.paragraph(text, 14)
+    return bytes(pdf.output())
+
+
+def sign_pdf(
+    pdf: bytes,
+    key: PrivateKey,
+    certificate: Certificate,
+    *,
+    timestamper: timestamps.TimeStamper | None = None,
+    password: str | None = None,
+    **options: Any,
+) -> bytes:
+    """Add a visible signature as an incremental update; ``options`` go to pyHanko's metadata."""
+    writer = IncrementalPdfFileWriter(io.BytesIO(pdf), strict=False)
+    if password is not None:
+        writer.encrypt(password)  # type: ignore[no-untyped-call]
+    number = len(writer.prev.embedded_signatures)
+    name = f"Signature{number + 1}"
+    private = key.private_bytes(Encoding.DER, PrivateFormat.PKCS8, NoEncryption())
+    signer = signers.SimpleSigner(
+        signing_cert=x509.Certificate.load(certificate.der),
+        signing_key=keys.PrivateKeyInfo.load(private),
+        cert_registry=SimpleCertificateStore(),  # type: ignore[no-untyped-call]
+    )
+    signed = signers.sign_pdf(
+        writer,
+        signers.PdfSignatureMetadata(field_name=name, **options),
+        signer=signer,
+        timestamper=timestamper,
+        new_field_spec=fields.SigFieldSpec(
+            name, box=(340, 640 - 60 * number, 560, 690 - 60 * number)
+        ),
+    )
+    return bytes(signed.getvalue())
+
+
+def resave_pdf(pdf: bytes) -> bytes:
+    """Write a file again from its objects, as "Save as" does; this destroys its signatures."""
+    written = io.BytesIO()
+    copy_into_new_writer(PdfFileReader(io.BytesIO(pdf), strict=False)).write(written)  # type: ignore[no-untyped-call]
+    return written.getvalue()

@@ -1,0 +1,137 @@
+"""The report about one attachment, as every interface shows it, and its wording."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Final
+
+import msgspec
+
+from axis.envelope.screening import AttachmentFinding
+from axis.errors import Fault, Lang, Refusal, in_vietnam
+from axis.trust.pdf.values import PdfSignature, SignatureReport
+
+PENDING: Final = "pending"  #: the status of a PDF file that has not been checked yet
+
+_WORDS: Final[Mapping[str, tuple[str, str]]] = {
+    PENDING: ("the signatures are being checked", "đang kiểm tra chữ ký số"),
+    "valid": ("valid", "hợp lệ"),
+    "invalid": ("invalid", "không hợp lệ"),
+    "unsigned": ("unsigned", "chưa ký số"),
+    "indeterminate": ("indeterminate", "chưa xác định được"),
+    "intact": ("{intact} of {count} signatures intact", "{intact}/{count} chữ ký nguyên vẹn"),
+    "unchecked": ("revocation was not checked", "chưa kiểm tra trạng thái thu hồi"),
+    "seal": ("office seal", "chữ ký số của cơ quan"),
+    "timestamp": ("time stamp", "dấu thời gian"),
+    "signer": ("stated by the signer", "theo máy của người ký"),
+    "weak": ("weak: SHA-1 in the certificate path", "yếu: chuỗi chứng thư dùng SHA-1"),
+    "unknown": ("unknown signer", "không rõ người ký"),
+}
+
+
+class AttachmentReport(msgspec.Struct, frozen=True, kw_only=True):
+    """An attachment with the results of the signature check and of the malware screening."""
+
+    content_id: str
+    name: str | None
+    sha256: str
+    size_bytes: int | None
+    #: ``valid``, ``invalid``, ``unsigned``, ``indeterminate`` or ``pending``; null if not a PDF
+    status: str | None = None
+    reason: str | None = None  #: a code such as ``pdf.signature-destroyed``
+    signatures: tuple[PdfSignature, ...] = ()
+    unsigned_bytes: int = 0  #: bytes after the last signature
+    revocation_checked: bool = False
+    checked_at: datetime | None = None
+    finding: str | None = None  #: a code such as ``attachment.executable``
+    finding_detail: str | None = None
+
+    @property
+    def label(self) -> str:
+        """The name to show to people."""
+        return self.name or f"cid:{self.content_id}"
+
+    def with_results(
+        self, signatures: SignatureReport | None, finding: AttachmentFinding | None
+    ) -> AttachmentReport:
+        """Return this report with the results that are available."""
+        report = self
+        if finding is not None:
+            report = msgspec.structs.replace(
+                report, finding=finding.code.value, finding_detail=finding.detail or None
+            )
+        if signatures is None:
+            return report
+        return msgspec.structs.replace(
+            report,
+            status=signatures.status.value,
+            reason=signatures.reason.value,
+            signatures=signatures.signatures,
+            unsigned_bytes=signatures.unsigned_bytes,
+            revocation_checked=signatures.revocation_checked,
+            checked_at=signatures.checked_at,
+        )
+
+    def explain_finding(self) -> Refusal | None:
+        """Return the warning about the content, if there is one."""
+        if self.finding is None:
+            return None
+        facts = {"name": self.label, "detail": self.finding_detail or "–"}
+        return Refusal(code=self.finding, fault=Fault.INPUT, facts=facts)
+
+    def explain_reason(self) -> Refusal | None:
+        """Return the explanation of the signature status, if the file has been checked."""
+        return None if self.reason is None else Refusal(code=self.reason, fault=Fault.INPUT)
+
+
+def translate_status(status: str, lang: Lang) -> str:
+    """Return a signature status in a language."""
+    return _WORDS.get(status, (status, status))[lang == "vi"]
+
+
+def describe_status(report: AttachmentReport, lang: Lang) -> str | None:
+    """Return the signature status and its reason in one line; None if the file is not a PDF."""
+    if report.status is None:
+        return None
+    text = translate_status(report.status, lang)
+    details = [reason.text(lang)] if (reason := report.explain_reason()) else []
+    if report.signatures:
+        intact = sum(signature.intact for signature in report.signatures)
+        template = translate_status("intact", lang)
+        details.append(template.format(intact=intact, count=len(report.signatures)))
+        if report.status == "valid" and not report.revocation_checked:
+            details.append(translate_status("unchecked", lang))
+    return f"{text} ({'; '.join(details)})" if details else text
+
+
+def describe_signature(signature: PdfSignature, lang: Lang) -> str:
+    """Return the signer, time and status of one signature in one line."""
+    signer = signature.signer or translate_status("unknown", lang)
+    if signature.office_seal:
+        seal = filter(None, (translate_status("seal", lang), signature.office))
+        signer += f" ({' '.join(seal)})"
+    if signature.organization not in (None, signature.signer):
+        signer += f", {signature.organization}"
+    if signature.time is not None:
+        source = translate_status(signature.time_source or "signer", lang)
+        signer += f", {in_vietnam(signature.time.isoformat(), lang)} ({source})"
+    text = f"{signer}: {translate_status(signature.status, lang)}"
+    return f"{text} ({translate_status('weak', lang)})" if signature.weak else text
+
+
+def describe_report(report: AttachmentReport, lang: Lang) -> list[str]:
+    """Return the lines about an attachment: warning, status, and one for each signature."""
+    lines = [warning.text(lang)] if (warning := report.explain_finding()) else []
+    if (status := describe_status(report, lang)) is not None:
+        lines.append(f"{report.label}: {status}")
+    return lines + [f"- {describe_signature(signature, lang)}" for signature in report.signatures]
+
+
+def summarize_report(report: AttachmentReport, lang: Lang) -> str | None:
+    """Return a report in one line, with each signer once; None if there is nothing to report."""
+    parts = [line for line in describe_report(report, lang) if not line.startswith("- ")]
+    signers = Counter(signature.signer for signature in report.signatures if signature.signer)
+    names = ", ".join(name if n == 1 else f"{name} ×{n}" for name, n in signers.items())
+    return "; ".join(parts) + (f": {names}" if names else "") or None

@@ -1,0 +1,307 @@
+"""Validate the signers of a PDF file at the time of signing, and build its signature report."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import datetime
+from functools import partial
+from itertools import pairwise
+from typing import Final, TypeVar
+
+import msgspec
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding
+from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+
+from axis.errors import AxisError
+from axis.trust.certificates import read_der
+from axis.trust.errors import CertificateRevokedError
+from axis.trust.links import Link, link_of
+from axis.trust.material import Material, read_crl
+from axis.trust.names import hide_identity_numbers
+from axis.trust.ocsp import read_answers
+from axis.trust.path import PathJudge, ValidPath, judge_of
+from axis.trust.pdf.values import (
+    PdfFacts,
+    PdfSignature,
+    SignatureFacts,
+    SignatureReason,
+    SignatureReport,
+)
+from axis.trust.policies import PathRules
+
+T = TypeVar("T")
+
+_SIGNER: Final = PathRules(check_revocation=False)
+_AUTHORITY: Final = PathRules(check_revocation=False, for_documents=False)
+_ORDER: Final = list(SignatureReason)
+_REASONS: Final = {
+    "certificate.expired": SignatureReason.EXPIRED,
+    "certificate.not-yet-valid": SignatureReason.EXPIRED,
+    "certificate.key-usage": SignatureReason.UNSUITABLE,
+    "certificate.weak-key": SignatureReason.WEAK_ALGORITHM,
+    "certificate.weak-hash": SignatureReason.WEAK_ALGORITHM,
+}
+#: Words that begin the names of Vietnamese organizations, and never the name of a person.
+_ORGANIZATION: Final = re.compile(
+    r"(?:bộ|ban|sở|cục|vụ|viện|phòng|trường|hội|đảng|quỹ|cổng|ubnd|hđnd|(?:ủy|uỷ) ban|văn phòng"
+    r"|công (?:an|báo|ty)|(?:tổng|chi) cục|trung tâm|bệnh viện|học viện|đại học|ngân hàng|kho bạc"
+    r"|bảo hiểm|thanh tra|(?:tòa|toà) án|chính phủ|quốc hội|kiểm toán|thuế|\w+ (?:ủy|uỷ))\b"
+)
+_MAX_NAME: Final = 200
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ValidatedPdf:
+    """A signature report with the data that it relies on."""
+
+    report: SignatureReport
+    evidence: dict[str, tuple[str, bytes]]  #: SHA-256 → file extension and DER
+
+
+class PdfValidator:
+    """Builds signature reports with one set of trust material.
+
+    Args:
+        material: trust anchors, intermediates and revocation data.
+        check_revocation: False skips the revocation checks.
+    """
+
+    def __init__(self, material: Material, *, check_revocation: bool = True) -> None:
+        self.material = material
+        self._check_revocation = check_revocation
+
+    def validate(self, facts: PdfFacts, *, now: datetime) -> ValidatedPdf:
+        """Return the report about a file. Its status is that of its most serious finding."""
+        embedded = self._load_embedded(facts)
+        evidence: dict[str, tuple[str, bytes]] = {}
+        signatures = tuple(
+            self._validate_signature(signature, embedded, evidence, now)
+            for signature in facts.signatures
+        )
+        reasons = (*facts.reasons, *(SignatureReason(signature.reason) for signature in signatures))
+        reason = min(reasons, key=_ORDER.index)
+        report = SignatureReport(
+            status=reason.status,
+            reason=reason,
+            signatures=signatures,
+            unsigned_bytes=facts.unsigned_bytes,
+            revocation_checked=self._check_revocation,
+            checked_at=now,
+            evidence=tuple(evidence),
+        )
+        return ValidatedPdf(report=report, evidence=evidence)
+
+    def _load_embedded(self, facts: PdfFacts) -> PathJudge:
+        """Return a path validator that uses the file's own certificates and revocation data."""
+        carried = _parse_each(facts.certificates, _read_x509)
+        crls = _parse_each(facts.crls, lambda der: read_crl(der, source="PDF"))
+        answers = _parse_each(facts.ocsp_responses, lambda der: read_answers(der, source="PDF"))
+        return PathJudge(
+            replace(
+                self.material,
+                carried=tuple(carried),
+                crls=tuple(crls),
+                answers=tuple(answer for group in answers for answer in group),
+            )
+        )
+
+    def _validate_signature(
+        self,
+        facts: SignatureFacts,
+        embedded: PathJudge,
+        evidence: dict[str, tuple[str, bytes]],
+        now: datetime,
+    ) -> PdfSignature:
+        links = _parse_each([facts.certificate or b""], _read_link)
+        if not links:
+            reason = facts.problem or SignatureReason.UNTRUSTED
+            return PdfSignature(
+                status=reason.status.value, reason=reason.value, intact=facts.intact
+            )
+        stamped_at = self._find_stamped_time(facts, embedded, evidence, now)
+        at = stamped_at or facts.claimed_at
+        problem, weak = facts.problem, False
+        if problem is None:
+            try:
+                path = embedded.find(links[0], min(at or now, now), _SIGNER)
+            except AxisError as error:
+                problem = _explain_path_error(error, has_time=at is not None)
+            else:
+                weak = path.weak
+                problem = self._check_path(path, embedded, evidence, stamped_at, at or now, now)
+        reason = problem or SignatureReason.VALID
+        return msgspec.structs.replace(
+            _describe_signer(links[0], reason, intact=facts.intact),
+            time=at,
+            time_source="timestamp" if stamped_at else "signer" if at else None,
+            weak=weak,
+        )
+
+    def _find_stamped_time(
+        self,
+        facts: SignatureFacts,
+        embedded: PathJudge,
+        evidence: dict[str, tuple[str, bytes]],
+        now: datetime,
+    ) -> datetime | None:
+        """Return the time of the first time stamp whose authority is trusted and not revoked."""
+        for stamp in facts.timestamps:
+            with suppress(AxisError):
+                link = _read_link(stamp.certificate)
+                if ExtendedKeyUsageOID.TIME_STAMPING.dotted_string in (link.extended_usage or ()):
+                    path = embedded.find(link, stamp.at, _AUTHORITY)
+                    # Without revocation data, a time stamp is still better than the signer's word.
+                    problem = self._check_path(path, embedded, evidence, None, stamp.at, now)
+                    if problem in (None, SignatureReason.REVOCATION_UNKNOWN):
+                        return stamp.at
+        return None
+
+    def _check_path(
+        self,
+        path: ValidPath,
+        embedded: PathJudge,
+        evidence: dict[str, tuple[str, bytes]],
+        stamped_at: datetime | None,
+        signed_at: datetime,
+        now: datetime,
+    ) -> SignatureReason | None:
+        """Check the revocation of every certificate of a path, and collect the data used."""
+        problems = []
+        for issuer, link in pairwise(path.links):
+            der = issuer.certificate.public_bytes(Encoding.DER)
+            evidence[issuer.fingerprint.hex()] = "cer", der
+            if not self._check_revocation:
+                continue
+            try:
+                sources = self._check_link(link, issuer, path.links[0], embedded, signed_at, now)
+            except CertificateRevokedError as error:
+                sources = None
+                if not _is_after(error.facts["at"], signed_at):
+                    problems.append(SignatureReason.REVOKED)
+                elif stamped_at is None:  # whoever has the key could have backdated the signature
+                    problems.append(SignatureReason.TIME_UNKNOWN)
+            except AxisError:
+                problems.append(SignatureReason.REVOCATION_UNKNOWN)
+                continue
+            evidence |= self._select_revocation_data(link, sources)
+        return min(problems, key=_ORDER.index, default=None)
+
+    def _check_link(
+        self,
+        link: Link,
+        issuer: Link,
+        anchor: Link,
+        embedded: PathJudge,
+        signed_at: datetime,
+        now: datetime,
+    ) -> tuple[str, ...]:
+        """Return the sources that show a certificate as not revoked; today's data comes first.
+
+        Raises:
+            CertificateRevokedError: it was revoked, possibly after the time of signing.
+            AxisError: no revocation data is available.
+        """
+        installed = judge_of(self.material).revocation
+        *earlier, last = (
+            partial(
+                revocation.check, link, issuer, anchor, at, frozenset(), accept_later_responses=True
+            )
+            for revocation, at in (
+                (installed, now),
+                (installed, signed_at),
+                (embedded.revocation, signed_at),
+            )
+        )
+        for check in earlier:
+            try:
+                return check().sources
+            except CertificateRevokedError:
+                raise
+            except AxisError:
+                continue
+        return last().sources
+
+    def _select_revocation_data(
+        self, link: Link, sources: tuple[str, ...] | None
+    ) -> dict[str, tuple[str, bytes]]:
+        """Return the data with these digests; without digests, all data about a certificate."""
+        revocation = judge_of(self.material).revocation
+        found = {
+            digest: ("crl", crl.public_bytes(Encoding.DER))
+            for digest, crl in revocation.crls.items()
+            if (crl.issuer == link.certificate.issuer if sources is None else digest in sources)
+        }
+        for answer in revocation.answers.list_for(link):
+            if sources is None or answer.sha256 in sources:
+                found[answer.sha256] = "ors", answer.response.public_bytes(Encoding.DER)
+        return found
+
+
+def list_certificates(facts: PdfFacts) -> tuple[list[x509.Certificate], list[x509.Certificate]]:
+    """Return the certificates of the signers and time stamps, and the other embedded ones."""
+    intact = [signature for signature in facts.signatures if signature.problem is None]
+    stamps = [stamp.certificate for signature in intact for stamp in signature.timestamps]
+    signers = dict.fromkeys([*(signature.certificate or b"" for signature in intact), *stamps])
+    return _parse_each(signers, _read_x509), _parse_each(facts.certificates, _read_x509)
+
+
+def _read_x509(der: bytes) -> x509.Certificate:
+    return read_der(der).x509
+
+
+def _read_link(der: bytes) -> Link:
+    return link_of(_read_x509(der))
+
+
+def _parse_each(values: Iterable[bytes], parse: Callable[[bytes], T]) -> list[T]:
+    """Parse embedded data, and skip what is malformed."""
+    parsed = []
+    for value in values:
+        with suppress(AxisError):
+            parsed.append(parse(value))
+    return parsed
+
+
+def _explain_path_error(error: AxisError, *, has_time: bool) -> SignatureReason:
+    code = str(error.facts.get("problem") or error.code)
+    reason = _REASONS.get(code) or _REASONS.get(error.code, SignatureReason.UNTRUSTED)
+    is_unproven = reason is SignatureReason.EXPIRED and not has_time
+    return SignatureReason.TIME_UNKNOWN if is_unproven else reason
+
+
+def _is_after(written: object, at: datetime) -> bool:
+    try:
+        return datetime.fromisoformat(str(written)) > at
+    except ValueError:
+        return False
+
+
+def _describe_signer(link: Link, reason: SignatureReason, *, intact: bool) -> PdfSignature:
+    subject = link.certificate.subject
+    name = _read_attribute(subject, NameOID.COMMON_NAME)
+    organization = _read_attribute(subject, NameOID.ORGANIZATION_NAME)
+    units = (organization, _read_attribute(subject, NameOID.ORGANIZATIONAL_UNIT_NAME))
+    folded = (name or "").casefold()
+    return PdfSignature(
+        status=reason.status.value,
+        reason=reason.value,
+        intact=intact,
+        signer=name,
+        organization=organization,
+        issuer=_read_attribute(link.certificate.issuer, NameOID.COMMON_NAME),
+        office_seal=any(unit and unit.casefold() == folded for unit in units)
+        or _ORGANIZATION.match(folded) is not None,
+        certificate_sha256=link.fingerprint.hex(),
+    )
+
+
+def _read_attribute(name: x509.Name, oid: x509.ObjectIdentifier) -> str | None:
+    for attribute in name.get_attributes_for_oid(oid):
+        text = unicodedata.normalize("NFC", str(attribute.value))
+        return hide_identity_numbers(text).replace("\x00", "")[:_MAX_NAME]
+    return None

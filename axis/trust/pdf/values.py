@@ -1,0 +1,131 @@
+"""The facts that are read from a signed PDF file, and the report about its signatures."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+from enum import StrEnum
+from typing import Final
+
+import msgspec
+
+from axis.errors import Fault, Refusal
+
+MAX_PDF_BYTES: Final = 100 * 1024 * 1024
+MAX_SIGNATURES: Final = 200
+
+
+class SignatureStatus(StrEnum):
+    """The outcome of checking a signature, or all signatures of a file."""
+
+    VALID = "valid"
+    INVALID = "invalid"
+    UNSIGNED = "unsigned"
+    INDETERMINATE = "indeterminate"
+
+
+class SignatureReason(StrEnum):
+    """The reason for a status, the most serious first; each is a code of the error catalogue."""
+
+    DESTROYED = "pdf.signature-destroyed"
+    BROKEN = "pdf.signature-broken"
+    MODIFIED = "pdf.modified-after-signing"
+    REVOKED = "pdf.certificate-revoked"
+    EXPIRED = "pdf.certificate-expired"
+    UNREADABLE = "pdf.unreadable"
+    ENCRYPTED = "pdf.encrypted"
+    TOO_LARGE = "pdf.too-large"
+    RESOURCE_LIMIT = "pdf.resource-limit"
+    UNAVAILABLE = "pdf.content-unavailable"
+    UNSIGNED_DATA = "pdf.unsigned-data"
+    MODIFIED_BETWEEN = "pdf.modified-between-signatures"
+    UNSUPPORTED = "pdf.signature-unsupported"
+    WEAK_ALGORITHM = "pdf.weak-algorithm"
+    UNSUITABLE = "pdf.certificate-unsuitable"
+    UNTRUSTED = "pdf.signer-untrusted"
+    TIME_UNKNOWN = "pdf.signing-time-unproven"
+    REVOCATION_UNKNOWN = "pdf.revocation-unknown"
+    UNSIGNED = "pdf.unsigned"
+    NOT_PDF = "pdf.other-format"
+    VALIDATION_DATA = "pdf.valid-with-validation-data"
+    VALID = "pdf.valid"
+
+    @property
+    def status(self) -> SignatureStatus:
+        """The status that this reason leads to."""
+        return _STATUSES.get(self, SignatureStatus.INDETERMINATE)
+
+    def explain(self) -> Refusal:
+        """Return the message for people."""
+        return Refusal(code=self.value, fault=Fault.INPUT)
+
+
+_STATUSES: Final[Mapping[SignatureReason, SignatureStatus]] = {
+    SignatureReason.DESTROYED: SignatureStatus.INVALID,
+    SignatureReason.BROKEN: SignatureStatus.INVALID,
+    SignatureReason.MODIFIED: SignatureStatus.INVALID,
+    SignatureReason.REVOKED: SignatureStatus.INVALID,
+    SignatureReason.EXPIRED: SignatureStatus.INVALID,
+    SignatureReason.UNSIGNED: SignatureStatus.UNSIGNED,
+    SignatureReason.NOT_PDF: SignatureStatus.UNSIGNED,
+    SignatureReason.VALIDATION_DATA: SignatureStatus.VALID,
+    SignatureReason.VALID: SignatureStatus.VALID,
+}
+
+
+class TimestampFacts(msgspec.Struct, frozen=True, kw_only=True):
+    """An intact RFC 3161 time stamp; whether its authority is trusted is not checked yet."""
+
+    at: datetime
+    certificate: bytes  #: of the time-stamping authority, in DER
+
+
+class SignatureFacts(msgspec.Struct, frozen=True, kw_only=True):
+    """What a signature proves cryptographically, before any question of trust."""
+
+    certificate: bytes | None  #: of the signer, in DER; None if it cannot be read
+    intact: bool = False  #: the signature matches the bytes that it covers
+    problem: SignatureReason | None = None
+    claimed_at: datetime | None = None  #: the time that the signer's computer recorded
+    timestamps: tuple[TimestampFacts, ...] = ()
+
+
+class PdfFacts(msgspec.Struct, frozen=True, kw_only=True):
+    """The signatures of a file in the order of signing, and what else the file contains."""
+
+    signatures: tuple[SignatureFacts, ...] = ()
+    reasons: tuple[SignatureReason, ...] = ()  #: findings about the file as a whole
+    unsigned_bytes: int = 0  #: bytes after the last signature
+    certificates: tuple[bytes, ...] = ()  #: further embedded certificates, in DER
+    crls: tuple[bytes, ...] = ()
+    ocsp_responses: tuple[bytes, ...] = ()
+
+
+class PdfSignature(msgspec.Struct, frozen=True, kw_only=True):
+    """The result for one signature of a PDF file."""
+
+    status: str  #: ``valid``, ``invalid`` or ``indeterminate``
+    reason: str  #: a code such as ``pdf.signature-broken``
+    intact: bool  #: the signature matches the bytes that it covers
+    signer: str | None = None  #: the common name in the certificate
+    organization: str | None = None
+    issuer: str | None = None  #: the certification authority
+    office_seal: bool = False  #: the certificate belongs to an organization, not to a person
+    office: str | None = None  #: code of the office for which the certificate is registered
+    time: datetime | None = None  #: the time of signing, at which the certificate was validated
+    time_source: str | None = None  #: ``timestamp``, or ``signer`` if only the signer states it
+    weak: bool = False  #: the certificate path depends on SHA-1
+    certificate_sha256: str | None = None
+
+
+class SignatureReport(msgspec.Struct, frozen=True, kw_only=True):
+    """The result of checking all signatures of a file."""
+
+    status: SignatureStatus
+    reason: SignatureReason
+    signatures: tuple[PdfSignature, ...] = ()
+    unsigned_bytes: int = 0  #: bytes after the last signature
+    revocation_checked: bool
+    checked_at: datetime
+    #: SHA-256 of the authorities' certificates, CRLs and OCSP responses that the check used
+    evidence: tuple[str, ...] = ()

@@ -1,0 +1,33 @@
+"""Files and packages for the tests of attachment inspection."""
+
+from __future__ import annotations
+
+import io
+import zipfile
+from collections.abc import Mapping
+
+from msgspec.structs import replace
+
+from axis.envelope.values import DocumentEnvelope, ManifestReference
+from axis.envelope.writer import encode
+
+#: The header of a Windows program, without any code.
+PROGRAM = b"MZ\x90\x00" + bytes(56) + b"\x40\x00\x00\x00PE\x00\x00" + bytes(200)
+
+
+def build_zip(files: Mapping[str, bytes]) -> bytes:
+    data = io.BytesIO()
+    with zipfile.ZipFile(data, "w", zipfile.ZIP_DEFLATED) as archive:
+        for name, content in files.items():
+            archive.writestr(name, content)
+    return data.getvalue()
+
+
+def build_package(envelope: DocumentEnvelope, files: Mapping[str, bytes]) -> bytes:
+    """Return an unsigned package with these attachments, by name."""
+    manifest = tuple(
+        ManifestReference(content_id=str(number), attachment_name=name)
+        for number, name in enumerate(files, 1)
+    )
+    contents = {str(number): content for number, content in enumerate(files.values(), 1)}
+    return encode(replace(envelope, manifest=manifest), contents)
