@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from contextlib import closing
+from datetime import UTC, datetime, timedelta
+from hashlib import sha256
 from pathlib import Path
 
 import pytest
@@ -13,12 +15,16 @@ from msgspec.structs import replace
 from axis.envelope.limits import Limits
 from axis.errors import AxisError
 from axis.services import revocation
+from axis.services.inspection.signatures import SignatureChecker
 from axis.services.trust_source import load_available_material, open_trust_source
 from axis.settings import DatabaseSettings, Settings, TrustSettings
 from axis.store.alarms import alarms
+from axis.store.attachments import read_report_files
+from axis.store.bodies import DiskBodies
 from axis.store.engine import transaction
 from axis.store.revocation import find_response, list_crl_versions
 from axis.store.trust import bind_certificate, register_certificate
+from axis.testing.signed_pdfs import create_pdf, sign_pdf
 from axis.trust.certificates import Certificate, read_der
 from axis.trust.fetch import name_crl_file
 from axis.trust.path import ValidPath, judge_of
@@ -223,3 +229,27 @@ def test_only_changed_files_are_read_again(axis: Deployment) -> None:
     after = folder.load()
     assert (len(after.material.answers), len(after.errors)) == (39, 1)
     assert after.material.answers[0] is before.material.answers[0]
+
+
+def test_the_signer_of_a_pdf_file_is_checked_by_ocsp_and_the_responses_are_kept(
+    tmp_path, sqlite_engine, site
+):
+    now = datetime.now(UTC).replace(microsecond=0)
+    deployment = Deployment(tmp_path, sqlite_engine, site, now)
+    person, revoked = deployment.offices[:2]
+    deployment.responder.revoked[revoked.certificate.serial_number] = now - HOUR
+    checker = SignatureChecker(
+        engine=sqlite_engine,
+        settings=deployment.settings,
+        bodies=DiskBodies(tmp_path / "bodies"),
+        trust=deployment.source,
+        clock=lambda: now + HOUR,
+    )
+    with closing(checker):
+        for made, reason in ((person, "pdf.valid"), (revoked, "pdf.certificate-revoked")):
+            pdf = sign_pdf(create_pdf("Quyết định"), made.key, read(made))
+            stored = checker.obtain_report(sha256(pdf).digest(), len(pdf), [pdf].__iter__)
+            assert stored.report.reason == reason
+            with transaction(sqlite_engine) as connection:
+                names = read_report_files(connection, [stored.id])
+            assert sum(name.endswith(".ors") for name in names) == 2
