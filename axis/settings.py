@@ -13,6 +13,7 @@ import os
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
+from urllib.parse import quote, urlsplit
 
 import msgspec
 
@@ -153,6 +154,11 @@ class GatewaySettings(Section, frozen=True):
     quota: str = "100000/day"  #: packages of one system
     quota_bytes: int = 200 * 1024 * 1024 * 1024  #: bytes that one system may submit in a day
     limits_store: str = "memory://"  #: where counts are kept; ``redis://…`` shares them
+
+    @property
+    def prefix(self) -> str:
+        """The path under which a reverse proxy publishes the axis, such as ``/truc``; or empty."""
+        return quote(urlsplit(self.url).path.rstrip("/"), safe="/%")
 
 
 class ConsoleSettings(Section, frozen=True):

@@ -7,6 +7,7 @@ So every type used for decoding must first be passed to :func:`ready`, which hol
 
 from __future__ import annotations
 
+import re
 import threading
 from typing import Any, Final, TypeVar, overload
 
@@ -17,6 +18,14 @@ T = TypeVar("T")
 
 _LOCK: Final = threading.RLock()
 _READY: Final[set[Any]] = set()
+_JSON_KINDS: Final = {
+    "object": "an object",
+    "array": "an array",
+    "int": "an integer",
+    "float": "a number",
+    "bool": "a boolean",
+    "null": "null",
+}
 
 
 @overload
@@ -36,3 +45,26 @@ def described(kind: Any) -> inspect.Type:
     """Return msgspec's description of a type; looking at it is no more safe for threads."""
     with _LOCK:
         return inspect.type_info(ready(kind))
+
+
+def describe_json_error(error: Exception) -> str:
+    """Return why JSON could not be decoded, without the type names of the parser."""
+    if isinstance(error, UnicodeError):
+        return "the text is not UTF-8"
+    if isinstance(error, RecursionError):
+        return "the JSON is nested too deeply"
+    message, _, place = str(error).partition(" - at ")
+    if not isinstance(error, msgspec.ValidationError):
+        byte = re.search(r"\(byte (\d+)\)", message)
+        return (
+            f"the JSON has a syntax error at byte {byte[1]}" if byte else "the JSON is incomplete"
+        )
+    field = place.strip("`$.")
+    subject = f"the field {field[:80]}" if field else "the JSON value"
+    if found := re.fullmatch(r"Object (missing required|contains unknown) field `(.*)`", message):
+        name = ".".join(filter(None, (field, found[2])))[:80]
+        return f"the field {name} is {'missing' if found[1].startswith('missing') else 'unknown'}"
+    if found := re.fullmatch(r"Expected `([\w |]+)`, got `\w+`", message):
+        kinds = dict.fromkeys(_JSON_KINDS.get(kind, "a string") for kind in found[1].split(" | "))
+        return f"{subject} must be {' or '.join(kinds)}"
+    return f"{subject} is not a UUID" if "UUID" in message else f"{subject} has an invalid value"

@@ -16,7 +16,7 @@ from adapters.amqp.inbox import ReceivedMessage
 from adapters.amqp.names import SUBMIT, request_key
 from adapters.amqp.schemas import JSON, PACKAGE_TYPES, REQUEST_TYPES, Reference, Request
 from axis.errors import AxisError
-from axis.structs import ready
+from axis.structs import describe_json_error, ready
 
 T = TypeVar("T")
 
@@ -85,4 +85,4 @@ def _decode(body: bytes, kind: type[T]) -> T:
     try:
         return msgspec.json.decode(body, type=ready(kind))
     except (msgspec.MsgspecError, UnicodeDecodeError) as error:
-        raise AxisError("amqp.unreadable", reason=str(error)[:200]) from error
+        raise AxisError("amqp.unreadable", reason=describe_json_error(error)) from error

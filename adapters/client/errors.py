@@ -12,7 +12,10 @@ class ProblemError(AxisError):
     code = "client.refused"
 
     def __init__(self, problem: Problem) -> None:
-        super().__init__(status=problem.status, title=problem.title, hint=problem.hint)
+        # The facts of the axis's own code are not transmitted, so its texts cannot be rebuilt.
+        super().__init__(
+            status=problem.status, title=problem.title, hint=problem.hint, problem="client.refused"
+        )
         self.problem = problem
         if problem.code:
             self.code = problem.code

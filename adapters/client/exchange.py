@@ -19,7 +19,7 @@ import msgspec
 from adapters.client.errors import ProblemError, UnreachableError
 from adapters.client.problem import parse_problem
 from axis.errors import AxisError
-from axis.structs import ready
+from axis.structs import describe_json_error, ready
 
 T = TypeVar("T")
 
@@ -128,7 +128,7 @@ class Answer:
             return msgspec.json.decode(self.content, type=ready(kind))
         except (msgspec.MsgspecError, UnicodeDecodeError) as error:
             raise AxisError(
-                "client.answer-unreadable", call=self.call, reason=str(error)[:200]
+                "client.answer-unreadable", call=self.call, reason=describe_json_error(error)
             ) from error
 
 

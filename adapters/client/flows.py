@@ -13,7 +13,6 @@ from typing import IO, Any, Final
 from urllib.parse import quote
 from uuid import UUID
 
-import httpx
 import msgspec
 
 from adapters.client.errors import (
@@ -236,8 +235,8 @@ def _begin(part: Measured) -> Flow[str]:
         | {"Upload-Length": str(part.size_bytes), "Upload-Metadata": f"sha256 {digest}"},
         source=Source(what=b"", length=0),
     )
-    # The axis may know itself by another host name than the one we call: use only the path.
-    return httpx.URL(answer.headers.get("location", "")).path
+    # The axis may know itself by another host or path prefix than the one we call: use only the id.
+    return f"/v1/uploads/{answer.headers.get('location', '').rpartition('/')[2]}"
 
 
 def _offset(path: str) -> Flow[int | None]:

@@ -66,7 +66,7 @@ def status_package(
         status_code=StatusCode(code),
         description=description,
         timestamp=write_time(now),
-        staff_info=staff,
+        staff_info=staff or StaffInfo(),  # existing receivers require the element
     )
     return sign(encode(envelope), signer)
 
@@ -87,13 +87,17 @@ def recall_package(sent: bytes, reason: str, signer: Signer) -> bytes:
     envelope = parse(sent, TAKEN, lean=True).envelope
     if not isinstance(envelope, DocumentEnvelope):
         raise TypeError("only a document can be recalled")
-    recall = Business(doc_type=BusinessType.RECALL, reason=reason, document_id=envelope.document_id)
+    recall = Business(
+        doc_type=BusinessType.RECALL,
+        reason=reason,
+        document_id=envelope.document_id,
+        staff_info=StaffInfo(),
+    )
     changed = msgspec.structs.replace(envelope, business=recall, manifest=(), trace=())
     return sign(encode(changed), signer)
 
 
-def _name(about: DocumentEnvelope | Message, reporter: str) -> str | None:
-    return next(
-        (recipient.organ_name for recipient in about.recipients if recipient.organ_id == reporter),
-        None,
-    )
+def _name(about: DocumentEnvelope | Message, reporter: str) -> str:
+    """Return the name that the sender gave our office, or else its code."""
+    names = {office.organ_id: office.organ_name for office in about.recipients}
+    return names.get(OrganId(reporter)) or reporter

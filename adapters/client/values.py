@@ -29,6 +29,7 @@ class Recipient(msgspec.Struct, frozen=True, kw_only=True):
     fetched_at: datetime | None = None
     confirmed_at: datetime | None = None
     redirect_of: UUID | None = None  #: the delivery that this one replaces
+    why: str | None = None  #: the reason given by the system or operator that ended it
 
 
 class Submission(msgspec.Struct, frozen=True, kw_only=True):

@@ -55,26 +55,6 @@ def redirect(where: str, *headers: tuple[str, str]) -> Answer:
     return Answer(status=303, headers=(("location", where), *headers))
 
 
-def cookie(
-    name: str,
-    value: str,
-    *,
-    secure: bool,
-    strict: bool = False,
-    hidden: bool = True,
-    lives_s: int | None = None,
-) -> tuple[str, str]:
-    """Return the header that sets a cookie; ``lives_s=0`` deletes it."""
-    words = [f"{name}={value}", "Path=/console", f"SameSite={'Strict' if strict else 'Lax'}"]
-    if hidden:
-        words.append("HttpOnly")
-    if secure:
-        words.append("Secure")
-    if lives_s is not None:
-        words.append(f"Max-Age={lives_s}")
-    return "set-cookie", "; ".join(words)
-
-
 def file(text: str, name: str, media: str = "text/plain; charset=utf-8") -> Answer:
     """Return a file download."""
     plain = "".join(

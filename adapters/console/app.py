@@ -14,7 +14,7 @@ from typing import Final
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from adapters.console.answer import Answer, cookie, redirect
+from adapters.console.answer import Answer, redirect
 from adapters.console.files import file_named
 from adapters.console.pages import PAGES, Page
 from adapters.console.render import refusal_page
@@ -148,7 +148,7 @@ class ConsoleApp:
         if page.kinds:
             visit.demand(*page.kinds)
         if person.must_change and visit.path not in ("/account", "/signout"):
-            return redirect("/console/account")
+            return redirect(visit.link("/account"))
         answer = page.make(visit)
         if visit.recorded is not None:
             visit.recorded.result()  # without a record there is no answer
@@ -161,7 +161,7 @@ class ConsoleApp:
     def _speak(self, visit: Visit) -> Answer:
         """Save the chosen language, and show the page in it."""
         lang: Lang = "en" if visit.query["lang"][-1] == "en" else "vi"
-        language_cookie = cookie(LANG_COOKIE, lang, secure=visit.secure, lives_s=_YEAR_S)
+        language_cookie = visit.build_cookie(LANG_COOKIE, lang, lives_s=_YEAR_S)
         return redirect(visit.here(), language_cookie)
 
     def _refused(self, visit: Visit, error: Exception) -> Answer:

@@ -40,8 +40,8 @@ def file_named(name: str) -> Answer:
 
 @cache
 def url_of(name: str) -> str:
-    """Return the URL of a static file."""
-    return f"/console/static/{name}?{hashlib.sha256(_bytes(name)).hexdigest()[:12]}"
+    """Return the URL of a static file, relative to the root of the console."""
+    return f"/static/{name}?{hashlib.sha256(_bytes(name)).hexdigest()[:12]}"
 
 
 @cache

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from adapters.console.answer import Answer, cookie, redirect
+from adapters.console.answer import Answer, redirect
 from adapters.console.signin import enter, local
 from adapters.console.visit import Visit
 from axis.errors import AxisError
@@ -21,10 +21,10 @@ _LIVES_S: Final = 600
 def begin(visit: Visit) -> Answer:
     """Redirect the browser to the provider."""
     begun = openid.begin(_provider(visit))
-    where = local(visit.text("next", most=2000))
+    where = local(visit.root, visit.text("next", most=2000))
     # Lax, not Strict: the browser returns from the provider's site.
-    kept = cookie(COOKIE, begun.kept, secure=visit.secure, lives_s=_LIVES_S)
-    target = cookie(f"{COOKIE}-next", where or "-", secure=visit.secure, lives_s=_LIVES_S)
+    kept = visit.build_cookie(COOKIE, begun.kept, lives_s=_LIVES_S)
+    target = visit.build_cookie(f"{COOKIE}-next", where or "-", lives_s=_LIVES_S)
     return redirect(begun.url, kept, target)
 
 
@@ -41,10 +41,8 @@ def finish(visit: Visit) -> Answer:
         now=visit.now,
     )
     account = openid_account(visit.installation.engine, person)
-    where = local(visit.cookies.get(f"{COOKIE}-next", ""))
-    expired = [
-        cookie(name, "", secure=visit.secure, lives_s=0) for name in (COOKIE, f"{COOKIE}-next")
-    ]
+    where = local(visit.root, visit.cookies.get(f"{COOKIE}-next", ""))
+    expired = [visit.build_cookie(name, "", lives_s=0) for name in (COOKIE, f"{COOKIE}-next")]
     return enter(visit, account, where, *expired)
 
 

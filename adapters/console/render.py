@@ -67,6 +67,7 @@ def page(visit: Visit, template: str, *, status: int = 200, **values: Any) -> An
             word=lambda key: word(key, lang),
             level=lambda key: level_word(key, lang),
             link=visit.link,
+            file=lambda name: visit.root + url_of(name),
             menu=menu,
             site=settings.name,
             form_token=person.form_token if person else "",
@@ -225,7 +226,6 @@ def _environment() -> Environment:
         "host": host_of,
     }
     environment.filters |= filters
-    environment.globals["file"] = url_of
     return environment
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from starlette.types import Scope
 
-from adapters.console.answer import Answer, cookie, redirect
+from adapters.console.answer import Answer, redirect
 from adapters.console.render import page, token_of
 from adapters.console.visit import Visit
 from adapters.gateway.refusals import as_refusal, status_of
@@ -57,7 +57,7 @@ def demand_origin(scope: Scope) -> None:
 
 def sign_in(visit: Visit) -> Answer:
     """Show the sign-in form, or check the submitted one."""
-    where = local(visit.text("next", most=2000))
+    where = local(visit.root, visit.text("next", most=2000))
     secret = visit.cookies.get(FORM_COOKIE) or secrets.token_urlsafe(24)
     values: dict[str, Any] = {
         "token": token_of(secret),
@@ -67,7 +67,7 @@ def sign_in(visit: Visit) -> Answer:
         "refusal": None,
         "has_openid": bool(visit.installation.settings.console.openid_issuer),
     }
-    kept = cookie(FORM_COOKIE, secret, secure=visit.secure, strict=True)
+    kept = visit.build_cookie(FORM_COOKIE, secret, strict=True)
     if visit.method != "POST":
         answer = page(visit, "signin.html", **values)
         return Answer(body=answer.body, headers=(kept,))
@@ -86,7 +86,7 @@ def sign_in(visit: Visit) -> Answer:
         values |= {"refusal": error.refusal, "is_over": False}
         answer = page(visit, "signin.html", **values)
         return Answer(status=401, body=answer.body, headers=(kept,))
-    expired = cookie(FORM_COOKIE, "", secure=visit.secure, strict=True, lives_s=0)
+    expired = visit.build_cookie(FORM_COOKIE, "", strict=True, lives_s=0)
     return enter(visit, account, where, expired)
 
 
@@ -96,8 +96,8 @@ def enter(visit: Visit, account: AccountRecord, where: str, *headers: tuple[str,
     secret = begin_session(visit.installation.engine, account.name, terms=terms, now=visit.now)
     name = session_cookie(secure=visit.secure)
     return redirect(
-        "/console/account" if account.must_change else where or "/console/",
-        cookie(name, secret, secure=visit.secure, lives_s=int(terms.whole.total_seconds())),
+        visit.link("/account") if account.must_change else where or visit.link("/"),
+        visit.build_cookie(name, secret, lives_s=int(terms.whole.total_seconds())),
         *headers,
     )
 
@@ -105,8 +105,8 @@ def enter(visit: Visit, account: AccountRecord, where: str, *headers: tuple[str,
 def leave(visit: Visit) -> Answer:
     """Sign out."""
     sign_out(visit.installation.engine, visit.person.secret)
-    expired = cookie(session_cookie(secure=visit.secure), "", secure=visit.secure, lives_s=0)
-    return redirect("/console/signin", expired)
+    expired = visit.build_cookie(session_cookie(secure=visit.secure), "", lives_s=0)
+    return redirect(visit.link("/signin"), expired)
 
 
 def account(visit: Visit) -> Answer:
@@ -126,7 +126,7 @@ def account(visit: Visit) -> Answer:
         except (SigninDeniedError, PasswordWeakError) as refused:
             error = refused
     if error is None and person.must_change:
-        return redirect("/console/")
+        return redirect(visit.link("/"))
     refusal = as_refusal(error) if error else None
     status = status_of(refusal) if refusal else 200
     return page(
@@ -134,8 +134,8 @@ def account(visit: Visit) -> Answer:
     )
 
 
-def local(where: str) -> str:
+def local(root: str, where: str) -> str:
     """Return a path within the console, or an empty text if the target is outside."""
-    is_ours = where == "/console" or where.startswith(("/console/", "/console?"))
+    is_ours = where == root or where.startswith((f"{root}/", f"{root}?"))
     is_plain = where.isascii() and where.isprintable() and not set(where) & set("\\; ")
     return where if is_ours and is_plain and "//" not in where else ""

@@ -23,6 +23,7 @@ from adapters.console.words import act_word
 from axis.delivery.causes import CAUSES, WAITING
 from axis.delivery.states import State
 from axis.directory.errors import OfficeUnknownError
+from axis.directory.values import VIETNAM
 from axis.errors import AxisError
 from axis.formats.spelling import fold
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv
@@ -180,7 +181,8 @@ def contacts(visit: Visit) -> Answer:
     vi = visit.lang == "vi"
     text = io.StringIO(newline="")
     write_csv(text, [CONTACT_COLUMNS[vi], *(_contact_row(office) for office in offices)])
-    name = f"{'co-quan-can-lien-he' if vi else 'offices-to-contact'}-{visit.now:%Y-%m-%d}.csv"
+    today = visit.now.astimezone(VIETNAM).date()
+    name = f"{'co-quan-can-lien-he' if vi else 'offices-to-contact'}-{today}.csv"
     return file(BYTE_ORDER_MARK + text.getvalue(), name, "text/csv; charset=utf-8")
 
 

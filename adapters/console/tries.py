@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from limits import parse
-
-from adapters.gateway.limits import Limits
+from adapters.gateway.limits import Limits, parse_rate
 from axis.errors import AxisError
 
 #: Factor for attempts on one account from all addresses, so that no one can lock out others.
@@ -22,10 +20,7 @@ class Tries:
         Raises:
             AxisError: ``settings.invalid``: it is not of the form ``NUMBER/minute``.
         """
-        try:
-            self._own = parse(rate)
-        except ValueError as error:
-            raise AxisError("settings.invalid", source="[console]", reason=str(error)) from error
+        self._own = parse_rate(rate, source="[console] signin_rate")
         self._shared = type(self._own)(self._own.amount * _SHARED, self._own.multiples)
         self._limits = limits
 

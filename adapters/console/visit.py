@@ -189,10 +189,27 @@ class Visit:
         """
         return uuid_of(name, self.names[name])
 
+    @property
+    def root(self) -> str:
+        """The path of the console as the browser sees it."""
+        return f"{self.installation.settings.gateway.prefix}/console"
+
+    def build_cookie(
+        self, name: str, value: str, *, strict: bool = False, lives_s: int | None = None
+    ) -> tuple[str, str]:
+        """Return the header that sets a cookie; ``lives_s=0`` deletes it."""
+        words = [f"{name}={value}", f"Path={self.root}"]
+        words += [f"SameSite={'Strict' if strict else 'Lax'}", "HttpOnly"]
+        if self.secure:
+            words.append("Secure")
+        if lives_s is not None:
+            words.append(f"Max-Age={lives_s}")
+        return "set-cookie", "; ".join(words)
+
     def link(self, path: str, **changes: str | int | None) -> str:
         """Return the URL of a console page with query fields; empty ones are omitted."""
         fields = {name: str(value) for name, value in changes.items() if value not in (None, "")}
-        return f"/console{quote(path)}" + (f"?{urlencode(fields)}" if fields else "")
+        return f"{self.root}{quote(path)}" + (f"?{urlencode(fields)}" if fields else "")
 
     def here(self, **changes: str | int | None) -> str:
         """Return this page's URL with changed query fields."""

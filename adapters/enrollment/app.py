@@ -18,7 +18,7 @@ from axis.services.enrollment.renewal import renew
 from axis.services.enrollment.request import ValidRequest, fingerprint_of, read_request
 from axis.services.enrollment.steps import Collected, submit_request
 from axis.settings import Settings
-from axis.structs import ready
+from axis.structs import describe_json_error, ready
 from axis.trust.access.tokens import PREFIX as TOKEN_PREFIX
 from axis.trust.certificates import Certificate, read_der
 from axis.trust.pki import renew_certificate
@@ -120,7 +120,7 @@ def _read(body: bytes) -> RequestBody:
     try:
         return msgspec.json.decode(body, type=ready(RequestBody))
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
-        raise AxisError("http.parameter", name="body", reason=str(error)[:200]) from error
+        raise AxisError("http.parameter", name="body", reason=describe_json_error(error)) from error
 
 
 async def _body_of(scope: Scope, receive: Receive, installation: Installation) -> bytes:

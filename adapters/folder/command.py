@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import wraps
 from pathlib import Path
+from typing import Any
 
 import click
 
@@ -10,12 +13,29 @@ from axis.commands.output import json_option, rows_option, say, show_line, show_
 from axis.commands.session import Session
 
 _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
-_folder_option = click.option(
-    "--folder",
-    type=click.Path(file_okay=False, path_type=Path),
-    default=".",
-    help="The agent's folder; default: here.",
-)
+
+
+def _folder_option(command: Callable[..., None]) -> Callable[..., None]:
+    """Add ``--folder`` to a command, and report it if the disk of that folder is full."""
+
+    @wraps(command)
+    def run_command(*arguments: Any, folder: Path, **options: Any) -> None:
+        from adapters.folder.places import Places
+
+        try:
+            command(*arguments, folder=folder, **options)
+        except Exception as error:
+            full = Places(folder.absolute()).explain_full_disk(error)
+            if full is None:
+                raise
+            raise full from error
+
+    return click.option(
+        "--folder",
+        type=click.Path(file_okay=False, path_type=Path),
+        default=".",
+        help="The agent's folder; default: here.",
+    )(run_command)
 
 
 @click.command
@@ -191,6 +211,7 @@ def status(document: str, code: str, said: str | None, folder: Path, as_json: bo
             agent.signer,
             now=datetime.now(UTC),
             said=said,
+            office_name=spool.find_office_name(agent.settings.office),
         )
         spool.put(job)
     if as_json:
@@ -218,10 +239,12 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
     from adapters.folder.run import Agent
     from adapters.folder.sending import unsent
     from adapters.folder.spool import OPEN_JOBS, Delivery, Job
+    from adapters.folder.tracking import list_undelivered
 
     agent = Agent(folder)
     with agent.spool() as spool:
         jobs = spool.all(Job) if everything else spool.due(Job, OPEN_JOBS, float("inf"))
+        jobs += [] if everything else list_undelivered(agent.places, spool)
         came = spool.all(Delivery)
         drops, held = unsent(agent.places, spool)
     rows = [

@@ -23,16 +23,19 @@ from adapters.client.errors import words
 from adapters.client.measuring import measure
 from adapters.folder.drops import SENT_PACKAGE, Drop
 from adapters.folder.names import visible_name
-from adapters.folder.places import Places, keep, remove, sync_folder
+from adapters.folder.places import Places, keep, sync_folder
 from adapters.folder.settings import AgentSettings
 from adapters.folder.spool import Job, Source, StaffNote
 from axis.commands.envelope_form import AboutForm, Form, compose, parse_form
 from axis.envelope.diagnosis import diagnose
 from axis.envelope.limits import Limits
 from axis.envelope.package import parse
-from axis.envelope.values import DocumentEnvelope, SignatureKind
+from axis.envelope.values import DocumentEnvelope
 from axis.envelope.writer import encode
 from axis.errors import AxisError, Fault, Lang
+from axis.formats.bounded import SMALL_FILE_BYTES
+from axis.trust.legacy import is_placeholder
+from axis.trust.profile import ENVELOPE, HEADER, SIGNATURE
 from axis.trust.sign import Signer, sign
 from axis.trust.values import Shape
 
@@ -47,7 +50,13 @@ _MOST_INSIDE: Final = Limits().package_bytes * 2 // 3
 
 
 def make_job(
-    drop: Drop, settings: AgentSettings, places: Places, signer: Signer, *, now: datetime
+    drop: Drop,
+    settings: AgentSettings,
+    places: Places,
+    signer: Signer,
+    *,
+    now: datetime,
+    office_name: str | None = None,
 ) -> Job:
     """Return the job for a drop, with its package on disk; a permanently invalid one is refused.
 
@@ -59,7 +68,7 @@ def make_job(
     try:
         sources = [_source(path, places) for path in drop.paths]
         digests = {path: each.sha256 for path, each in zip(drop.paths, sources, strict=True)}
-        package, parts = _package(drop, digests, settings, signer, now)
+        package, parts = _package(drop, digests, settings, signer, now, office_name)
         document_id = document_id_of(package)
     except (OSError, MemoryError):
         raise
@@ -105,7 +114,8 @@ def signed_package(data: bytes, signer: Signer, *, apart: bool | None = None) ->
         AxisError: it is not a valid package, or cannot be signed now (fault OUTAGE).
     """
     found = parse(data, LIMITS, attachments_apart=apart)
-    return data if found.envelope.signature is SignatureKind.XMLDSIG else sign(data, signer)
+    signatures = found.tree.iterfind(f"{ENVELOPE}/{HEADER}/{SIGNATURE}")
+    return sign(data, signer) if all(map(is_placeholder, signatures)) else data
 
 
 def document_id_of(package: bytes) -> str | None:
@@ -121,7 +131,12 @@ def told_of(error: AxisError, lang: Lang, more: Sequence[str] = ()) -> StaffNote
 
 
 def _package(
-    drop: Drop, digests: Mapping[Path, str], settings: AgentSettings, signer: Signer, now: datetime
+    drop: Drop,
+    digests: Mapping[Path, str],
+    settings: AgentSettings,
+    signer: Signer,
+    now: datetime,
+    office_name: str | None,
 ) -> tuple[bytes, list[Path]]:
     """Return the signed package, and the files that are sent separately.
 
@@ -143,7 +158,8 @@ def _package(
         (name, mimetypes.guess_type(name)[0], bytes.fromhex(digests[path]))
         for name, path in zip(_names(drop.others), drop.others, strict=True)
     ]
-    envelope, ids = compose(form, files, now=now)
+    sender_name = office_name if form.sender == settings.office else None
+    envelope, ids = compose(form, files, now=now, sender_name=sender_name)
     apart = _apart(drop.others, settings.apart_bytes)
     named = list(zip(ids, drop.others, strict=True))
     inside = {content_id: _read(path) for content_id, path in named if path not in apart}
@@ -212,6 +228,7 @@ def _names(paths: Sequence[Path]) -> list[str]:
 
 def _form(path: Path, settings: AgentSettings) -> Form:
     """Read a form; the default sender is the office."""
+    _check_size([path], SMALL_FILE_BYTES)
     return parse_form(_read(path), {}, source=path.name, defaults={"sender": settings.office})
 
 
@@ -253,11 +270,13 @@ def _keep_part(path: Path, sha256: str, places: Places) -> None:
     if target.exists():
         return
     part = target.with_suffix(".part")
-    shutil.copyfile(path, part)
-    with part.open("rb+") as file:
-        os.fsync(file.fileno())
-    if measure(part).sha256.hex() != sha256:  # it changed after it was signed
-        remove(part)
-        raise AxisError("agent.incomplete", name=path.name)
-    part.replace(target)
+    try:
+        shutil.copyfile(path, part)
+        with part.open("rb+") as file:
+            os.fsync(file.fileno())
+        if measure(part).sha256.hex() != sha256:  # it changed after it was signed
+            raise AxisError("agent.incomplete", name=path.name)
+        part.replace(target)
+    finally:
+        part.unlink(missing_ok=True)  # a full disk gets its room back
     sync_folder(target.parent)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import email.utils
 import shutil
+import sqlite3
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -67,8 +68,12 @@ def examine(home: Path) -> Iterator[Finding]:
             yield check(agent)
         except AxisError as error:
             yield _wrong(name, error, lang)
-        except OSError as error:
-            yield Finding(check=name, outcome="wrong", text=error.strerror or str(error))
+        except (OSError, sqlite3.Error) as error:
+            if full := agent.places.explain_full_disk(error):
+                yield _wrong(name, full, lang)
+            else:
+                text = getattr(error, "strerror", None) or str(error)
+                yield Finding(check=name, outcome="wrong", text=text)
 
 
 def _folders(agent: Agent) -> Finding:

@@ -54,11 +54,16 @@ _PACKAGES_BY_AGENT: Final = ("goi-tin.edxml", SENT_PACKAGE)
 #: What programs add to a name when they sign, copy, download or convert a file.
 _ADDED: Final = re.compile(
     r"[\s._-]*(?:\(\d{1,2}\)"
-    r"|[\s._(-](?:signed|(?:đã[\s_-]?)?ký[\s_-]?số|đã[\s_-]?ký|da[\s_-]?ky(?:[\s_-]?so)?)\)?"
+    r"|[\s._(\[-](?:signed|approved|(?:đã[\s_-]?)?ký[\s_-]?số|đã[\s_-]?ký"
+    r"|da[\s_-]?ky(?:[\s_-]?so)?)[)\]]?"
     r"|[\s._(-](?:copy|bản sao|sao chép)\)?"
     r"|\.(?:pdf|docx?|xlsx?|pptx?|odt|ods|toml|json|edxml|chua-gui))$"
 )
 _BEFORE: Final = re.compile(r"^(?:copy of|bản sao của|bản sao) ")
+#: Where words meet without a space: ``CV62``, ``62a``, ``baocaoFinal``, ``baocaosigned``.
+_WORD_BOUNDARY: Final = re.compile(
+    r"(?<=\d)(?=\D)|(?<=\D)(?=\d)|(?<=[a-z])(?=[A-Z])|(?i:(?=sign|daky|kyso)|(?<=signed))"
+)
 #: The letter eth looks like đ, and old programs write it instead.
 _ETH: Final = str.maketrans("ðÐ", "đĐ")
 _FORM_KEY: Final = re.compile(rb"\b(?:recipients|status_code|notation)\"?\s*[=:]")
@@ -109,6 +114,7 @@ class _Group:
     paths: list[Path]
     folder: Path | None = None
     is_similar: bool = False  #: some names are not equal
+    doubt: AxisError | None = None  #: it may belong with another group, which staff must decide
 
 
 class Looks:
@@ -136,7 +142,7 @@ class Looks:
             age = min(now - self._seen[path].since for path in group.paths)
             if age < self._settle_s:
                 continue
-            found = _drop(group, kinds)
+            found = group.doubt or _drop(group, kinds)
             if isinstance(found, AxisError):
                 held.append(Held(name=group.name, error=found, is_due=age >= NOTE_AFTER_S))
             elif age >= self._wait_s(group, found):
@@ -275,6 +281,7 @@ def _groups(outbox: Path, kinds: Mapping[Path, _Kind]) -> Iterator[_Group]:
         else:
             without.setdefault(names[0], _Group(name=_stem(path), paths=[])).paths += files
     _add_by_letters(forms.values(), without)
+    _mark_related(forms.values(), without.values())
     yield from forms.values()
     yield from without.values()
 
@@ -294,6 +301,46 @@ def _add_by_letters(forms: Iterable[_Group], without: dict[str, _Group]) -> None
         if len(names) == 1 and names[0] in without:
             form.paths += without.pop(names[0]).paths
             form.is_similar = True
+
+
+def _mark_related(forms: Iterable[_Group], without: Iterable[_Group]) -> None:
+    """Hold a form while a file without a form has the form's name with an unknown addition.
+
+    The file may be the signed copy or an annex, without which the letter must not leave. It may
+    also be another letter, which must not go to this form's recipients.
+    """
+    loose = [
+        (_split_words(group.name), group)
+        for group in without
+        if not all(map(is_by_agent, group.paths))
+    ]
+    for form in forms if loose else ():
+        name = _split_words(_cut_additions(form))
+        # A name of one or two characters occurs inside other names by chance.
+        is_distinct = len(name.strip()) > 2
+        has_pdf = any(path.suffix.lower() == ".pdf" for path in form.paths)
+        related = [
+            group
+            for words, group in loose
+            if (words.startswith(name) or (is_distinct and name in words))
+            and not (words == name and has_pdf)
+        ]
+        if related and name.strip():
+            names = _listed([path for group in related for path in group.paths])
+            doubt = AxisError("agent.related-file", names=names, form=form.paths[0].name)
+            for group in (form, *related):
+                group.doubt = doubt
+
+
+def _cut_additions(form: _Group) -> str:
+    """Return the name of a form as it is written, unless a program has added something to it."""
+    names = _names(form.paths[0])
+    return form.name if len(names) == 1 else names[-1]
+
+
+def _split_words(name: str) -> str:
+    """Return the words and numbers of a name without diacritics, each between two spaces."""
+    return f" {fold(_WORD_BOUNDARY.sub(' ', unicodedata.normalize('NFC', name)))} "
 
 
 def _names(path: Path) -> list[str]:

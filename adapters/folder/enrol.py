@@ -1,12 +1,14 @@
 """Enrols an office with one command: from an enrolment bundle to a working folder.
 
 The key and the token are created at the office; the axis gets only the digest of the token. After a
-crash the next call continues with the same ones, which the axis recognises.
+crash the next call continues with the same ones, which the axis recognises. They belong to one
+bundle, and replace those of an earlier enrolment of the folder only after the approval.
 """
 
 from __future__ import annotations
 
 import base64
+import hashlib
 import json
 from contextlib import suppress
 from dataclasses import dataclass
@@ -28,10 +30,11 @@ from adapters.client.exchange import Request
 from adapters.client.problem import parse_problem
 from adapters.client.setup import Setup, retries
 from adapters.folder.errors import WaitsForApprovalError
-from adapters.folder.places import Places, keep
+from adapters.folder.places import Places, keep, remove
 from adapters.folder.settings import FILE, AgentSettings, TokenSettings
 from adapters.folder.vxp_endpoint import secret_of
 from axis.errors import AxisError, Lang
+from axis.formats.bounded import read_file
 from axis.formats.forms import read_bytes, read_form
 from axis.services.enrollment.request import fingerprint_of, statement
 from axis.services.key_files import replace_private
@@ -102,26 +105,57 @@ def enroll(home: Path, bundle: Bundle, *, own: Own | None = None, lang: Lang = "
     if (places.home / FILE).exists():
         raise AxisError("agent.enrolled", path=str(places.home), office=bundle.office)
     places.home.mkdir(parents=True, exist_ok=True)
+    places.state.mkdir(mode=0o700, exist_ok=True)
     keys = places.home / "keys"
     keys.mkdir(mode=0o700, exist_ok=True)
     # 1. Create the key and the token, once; they stay at the office.
-    token = own_token(keys / "token")
-    if own is None:
-        key = _own_key(keys / "office.key")
+    bundle_id = hashlib.sha256(bundle.code.encode()).hexdigest()[:12]
+    pending, last_bundle = f"pending-{bundle_id}", keys / "bundle-id"
+    is_repeated = last_bundle.exists() and last_bundle.read_bytes() == bundle_id.encode()
+    token = own_token(keys / ("token" if is_repeated else f"{pending}.token"))
+    current_key = keys / "office.key"
+    key_file = keys / f"{pending}.key" if (keys / "office.pem").exists() else current_key
+    # 2. Send the request. The same call repeats it and later gets the credentials.
+    try:
+        standing = _request_approval(places, bundle, own or key_file, token, lang)
+    except ProblemError as error:
+        if error.code != "enrollment.used" or own is not None or not current_key.exists():
+            raise
+        key_file = current_key  # this may be the bundle with which the folder got that key
+        standing = _request_approval(places, bundle, key_file, token, lang)
+    # 3. Write the folder's files. The settings come last and complete the enrolment.
+    if own is None and key_file != current_key:
+        replace_private(current_key, key_file.read_bytes())
+    replace_private(keys / "token", token.encode())
+    keep(last_bundle, bundle_id.encode())
+    remove(keys / "token.next")  # of a renewal under the earlier enrolment
+    _write_folder(places, bundle, standing, own)
+    for path in keys.glob("pending-*"):
+        remove(path)
+    places.prepare()
+    return places
+
+
+def _request_approval(
+    places: Places, bundle: Bundle, identity: Own | Path, token: str, lang: Lang
+) -> Standing:
+    """Return the approval of an existing certificate, or of a key file that is made if missing.
+
+    Raises:
+        WaitsForApprovalError: the request is not approved yet.
+    """
+    if isinstance(identity, Path):
+        key = _own_key(identity)
         asking = _asking_for_certificate(key, bundle, token)
         spki = key.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
     else:
-        signer = _signer_of(own)
+        signer = _signer_of(identity, places)
         asking = asking_with_certificate(bundle.code, signer, token)
         spki = signer.certificate.key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
-    # 2. Send the request. The same call repeats it and later gets the credentials.
     standing = ask(bundle.url, asking, ca=bundle.ca, lang=lang)
     if not standing.certificate:
         raise WaitsForApprovalError(fingerprint=standing.fingerprint or fingerprint_of(spki))
-    # 3. Write the folder's files. The settings come last and complete the enrolment.
-    _write_folder(places, bundle, standing, own)
-    places.prepare()
-    return places
+    return standing
 
 
 def _own_key(path: Path) -> PrivateKey:
@@ -189,10 +223,8 @@ class _UncertifiedKey:
         self.sign_bytes = sign
 
 
-def _signer_of(credentials: Own) -> Signer:
-    certificate = read_one(
-        credentials.certificate.read_bytes(), source=str(credentials.certificate)
-    )
+def _signer_of(credentials: Own, places: Places) -> Signer:
+    certificate = read_one(read_file(credentials.certificate), source=str(credentials.certificate))
     if credentials.pkcs11 is not None:
         token = credentials.pkcs11
         found = open_token_key(
@@ -200,6 +232,7 @@ def _signer_of(credentials: Own) -> Signer:
             token=token.token,
             label=token.label,
             pin_file=Path(token.pin_file),
+            state_folder=places.state,
         )
         return signer_of_token(found, certificate)
     if credentials.key is None:

@@ -8,9 +8,12 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections.abc import Collection
+from datetime import datetime
 from typing import Final
 
 from pathvalidate import sanitize_filename
+
+from axis.envelope.dates import VIETNAM
 
 MOST_LETTERS: Final = 100
 MOST_BYTES: Final = 180  #: file systems allow 255; leaves room for additions
@@ -60,6 +63,13 @@ def safe_name(
         if _comparable(candidate) not in known:
             return candidate
         number += 1
+
+
+def format_day(instant: object) -> str:
+    """Return the day in Vietnam of an ISO 8601 instant, with which the name of a folder begins."""
+    if not instant:
+        return ""
+    return datetime.fromisoformat(str(instant)).astimezone(VIETNAM).date().isoformat()
 
 
 def visible_name(name: str) -> str:

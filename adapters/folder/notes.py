@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from adapters.folder.places import keep, remove
+from axis.formats.forms import read_bytes
 
 log = logging.getLogger(__name__)
 
@@ -84,6 +85,6 @@ def _remove_others(outbox: Path, wanted: Collection[str]) -> None:
 def _read(path: Path) -> bytes:
     """Return a small text without the zeros of UTF-16."""
     try:
-        return path.read_bytes().replace(b"\0", b"")
+        return read_bytes(path).replace(b"\0", b"")
     except OSError:
         return b""

@@ -23,7 +23,8 @@ def is_final(error: AxisError) -> bool:
         problem = error.problem
         is_judged = problem.status in _ABOUT_THE_PACKAGE and problem.code != ""
         return is_judged and error.fault is Fault.INPUT
-    return error.fault is Fault.INPUT and not error.code.startswith(("client.", "agent.settings"))
+    is_about_agent = error.code.startswith(("client.", "key.", "agent.settings"))
+    return error.fault is Fault.INPUT and not is_about_agent
 
 
 def next_try(settings: AgentSettings, tries: int) -> float:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import shutil
+import sqlite3
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -11,12 +13,14 @@ from pathlib import Path
 from typing import IO, Final, TypeAlias
 
 from adapters.folder.names import MOST_LETTERS
+from axis.errors import AxisError
 from axis.trust.modes import close_to_all_but_group
 
 #: Content of a new file: bytes, a file to copy, or a function that writes it.
 Content: TypeAlias = bytes | Path | Callable[[IO[bytes]], None]
 
 _ON_WINDOWS: Final = not hasattr(os, "O_DIRECTORY")
+_SPOOL_BYTES: Final = 128 * 1024  #: free space that SQLite needs to open the spool
 _WINDOWS_PATH: Final = 259  #: most letters of a path that all programs on Windows open
 
 
@@ -82,18 +86,38 @@ class Places:
             close_to_all_but_group(folder)
         self.state.mkdir(mode=0o700, exist_ok=True)
         self.bytes.mkdir(exist_ok=True)
+        self.making.mkdir(exist_ok=True)
+
+    def remove_unfinished(self) -> None:
+        """Delete the folders that a crash left under construction; only while no agent runs."""
         shutil.rmtree(self.making, ignore_errors=True)
         self.making.mkdir(exist_ok=True)
+
+    def explain_full_disk(self, error: BaseException) -> AxisError | None:
+        """Return the error for staff if a failure was caused by a full disk, else None."""
+        cause = error.__cause__ if isinstance(error, AxisError) else error
+        if isinstance(cause, OSError):
+            is_full = cause.errno in {errno.ENOSPC, errno.EDQUOT}
+        else:
+            # SQLite reports some of these failures as I/O errors, or as files that it cannot open.
+            is_full = isinstance(cause, sqlite3.OperationalError) and (
+                cause.sqlite_errorcode == sqlite3.SQLITE_FULL
+                or shutil.disk_usage(self.home).free < _SPOOL_BYTES
+            )
+        return AxisError("agent.disk-full", path=str(self.home)) if is_full else None
 
 
 def keep(path: Path, data: bytes) -> None:
     """Write a file atomically: after a power cut it has the new or the old content."""
     part = path.with_name(f".{path.name}.part")
-    with part.open("wb") as file:
-        file.write(data)
-        file.flush()
-        os.fsync(file.fileno())
-    part.replace(path)
+    try:
+        with part.open("wb") as file:
+            file.write(data)
+            file.flush()
+            os.fsync(file.fileno())
+        part.replace(path)
+    finally:
+        part.unlink(missing_ok=True)  # a full disk gets its room back
     sync_folder(path.parent)
 
 

@@ -30,7 +30,7 @@ from adapters.client.flows import mailbox
 from adapters.folder import staff_notes
 from adapters.folder.attachment_notes import AttachmentNotes, forget_summary
 from adapters.folder.compose import told_of
-from adapters.folder.names import safe_name
+from adapters.folder.names import format_day, safe_name
 from adapters.folder.pace import next_try
 from adapters.folder.places import Content, Places, free_name, keep, lay, remove
 from adapters.folder.reporting import FILES, about_of, report_job
@@ -169,9 +169,9 @@ class Receiver:
             self._later(delivery, error)
         except AxisError as error:
             self._later(delivery, error)
-        except Exception:  # an error of one delivery; continue with the others
+        except Exception as error:  # an error of one delivery; continue with the others
             log.exception("a delivery cannot be taken", extra={"id": delivery.id})
-            self._later(delivery, AxisError())
+            self._later(delivery, self._places.explain_full_disk(error) or AxisError())
         else:
             return True
         return False
@@ -192,7 +192,7 @@ class Receiver:
             self._spool.put(replace(delivery, state="offered", tries=0, told=None))
             return
         if delivery.state == "declined":
-            self._client.refuse(UUID(delivery.id), _FAILED)
+            self._client.refuse(UUID(delivery.id), delivery.declined_why or _FAILED)
             self._remove_bytes(delivery)
             self._spool.put(replace(delivery, state="refused", tries=0, told=None))
             return
@@ -239,8 +239,7 @@ class Receiver:
             self._spool.put(delivery)
         assert delivery.target is not None  # noqa: S101  set above
         lay(self._places.inbox / delivery.target, ours | files, making=self._places.making)
-        suspect = self._places.suspect / _suspect_name(delivery)
-        if suspect.exists():  # its verification failed before
+        for suspect in list(self._places.suspect.glob(f"* {delivery.id}")):  # it failed before
             remove(suspect)
         for part in received.parts.values():  # copied: a job of ours may need it too
             if not self._spool.needs(part.name):
@@ -287,6 +286,7 @@ class Receiver:
                     self._open_signer(),
                     now=datetime.now(UTC),
                     job_id=job_id,
+                    office_name=self._spool.find_office_name(self._settings.office),
                 )
         with self._spool.together():
             if report is not None:
@@ -320,11 +320,11 @@ class Receiver:
 
 
 def _suspect_name(delivery: Delivery) -> str:
-    return f"{str(delivery.facts.get('routed_at'))[:10]} {delivery.id}"
+    return f"{format_day(delivery.facts.get('routed_at'))} {delivery.id}"
 
 
 def _folder_name(envelope: Envelope, facts: dict[str, Any], most: int) -> str:
-    day = str(facts.get("routed_at") or "")[:10]
+    day = format_day(facts.get("routed_at"))
     if isinstance(envelope, DocumentEnvelope):
         what = f"{envelope.sender.organ_id} {envelope.code.sign.replace('/', '-')}"
     elif isinstance(envelope, Message):

@@ -20,6 +20,7 @@ from axis.envelope.mending import is_repairable, mend
 from axis.envelope.package import parse
 from axis.envelope.values import DocumentEnvelope
 from axis.errors import AxisError
+from axis.formats.bounded import read_package
 from axis.trust.sign import Signer, sign_again
 
 #: The mended package, which staff may copy into ``outbox``.
@@ -70,7 +71,7 @@ def offer_repair(
         return settings.office if is_sender and code in settings.former else code
 
     try:
-        mended = mend(packages[0].read_bytes(), current_code=current_code, limits=LIMITS)
+        mended = mend(read_package(packages[0]), current_code=current_code, limits=LIMITS)
         if not mended.repairs or diagnose(mended.body, LIMITS):
             return {}
         package = sign_again(mended.body, open_signer())

@@ -29,6 +29,7 @@ from axis.envelope.values import (
     OrganId,
     Organization,
     ResponseFor,
+    StaffInfo,
     StatusCode,
     StatusEnvelope,
 )
@@ -73,6 +74,7 @@ def report_job(
     said: str | None = None,
     source: Source | None = None,
     job_id: str | None = None,
+    office_name: str | None = None,
 ) -> Job:
     """Return the job for a status, with its signed package on disk.
 
@@ -86,7 +88,9 @@ def report_job(
     if not about:
         raise AxisError("agent.not-a-document", name=delivery.target or delivery.id)
     envelope = StatusEnvelope(
-        sender=Organization(organ_id=OrganId(about["reporter"])),
+        sender=Organization(
+            organ_id=OrganId(about["reporter"]), organ_name=office_name or about["reporter"]
+        ),
         response_for=ResponseFor(
             organ_id=OrganId(about["to"]),
             code=about["sign"],
@@ -96,6 +100,7 @@ def report_job(
         status_code=code,
         description=said or None,
         timestamp=write_time(now),
+        staff_info=StaffInfo(),  # existing receivers require the element
     )
     return Job(
         id=job_id or uuid4().hex,

@@ -24,6 +24,7 @@ from adapters.folder.settings import (
     read_text,
 )
 from adapters.folder.spool import Spool, SpoolMemory
+from adapters.folder.tracking import DeliveryTracker
 from adapters.folder.trust_refresh import RefreshingTrust, refresh_own_trust
 from adapters.folder.vxp_endpoint import listening_at
 from axis.errors import AxisError
@@ -99,6 +100,12 @@ class Agent:
                 offers=self.listening is not None,
             )
 
+    @contextmanager
+    def open_tracker(self) -> Iterator[DeliveryTracker]:
+        """Yield a new tracker of deliveries."""
+        with self.spool() as spool, self.client(spool) as client:
+            yield DeliveryTracker(self.settings, self.places, spool, client)
+
     def fetch_lists(self) -> None:
         """Fetch revocation lists; if one fails, the previous list is kept."""
         folder = self.places.home / self.settings.trust / "crls"
@@ -121,7 +128,9 @@ class Agent:
             AxisError: ``gateway.address``: the VXP API's address is in use.
         """
         works = {"watches": self._watch, "sends": self._send, "takes": self._take}
+        works["tracks"] = self._track
         with only_one(self.places), ExitStack() as stack:
+            self.places.remove_unfinished()
             if self.listening is not None:
                 from adapters.folder.vxp_serve import serving
 
@@ -176,6 +185,16 @@ class Agent:
                 while not stop.is_set() and time.monotonic() <= until:
                     receiver.round(wait_s=self.settings.poll_s)
             stop.wait(self.settings.retry_first_s)
+
+    def _track(self, stop: threading.Event) -> None:
+        named_at = float("-inf")
+        while not stop.is_set():
+            with _logged("tracking deliveries"), self.open_tracker() as tracker:
+                if time.monotonic() - named_at > self.settings.crl_every_s:
+                    tracker.refresh_office_name()
+                    named_at = time.monotonic()
+                tracker.check(datetime.now(UTC))
+            stop.wait(self.settings.track_s)
 
     def _settle(self, stop: threading.Event) -> None:
         while not stop.is_set():

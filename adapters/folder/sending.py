@@ -17,11 +17,10 @@ import logging
 import math
 import shutil
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import Final
 from uuid import UUID
 
 from msgspec.structs import replace
@@ -40,7 +39,7 @@ from adapters.folder.drops import (
     is_by_agent,
     is_ignored,
 )
-from adapters.folder.names import safe_name
+from adapters.folder.names import format_day, safe_name
 from adapters.folder.notes import NOTE, show_notes
 from adapters.folder.pace import is_final, next_try
 from adapters.folder.places import Places, free_name, keep, lay, remove
@@ -48,13 +47,11 @@ from adapters.folder.repairs import explain, offer_repair
 from adapters.folder.reporting import StatusFiles, report_job
 from adapters.folder.settings import AgentSettings
 from adapters.folder.spool import OPEN_JOBS, Job, Spool
+from adapters.folder.tracking import RESULT, fetch_office_names
 from axis.errors import AxisError, Fault
 from axis.trust.sign import Signer
 
 log = logging.getLogger(__name__)
-
-#: Receivers of a document that are shown with their names; the axis is asked for each.
-_NAMED: Final = 50
 
 
 class Sender:
@@ -140,6 +137,7 @@ class Sender:
                     now=datetime.now(UTC),
                     said=description,
                     source=source,
+                    office_name=self._spool.find_office_name(self._settings.office),
                 )
             except AxisError as error:
                 log.warning("a status cannot be taken now", extra={"code": error.code})
@@ -157,7 +155,12 @@ class Sender:
         """
         try:
             job = make_job(
-                drop, self._settings, self._places, self._open_signer(), now=datetime.now(UTC)
+                drop,
+                self._settings,
+                self._places,
+                self._open_signer(),
+                now=datetime.now(UTC),
+                office_name=self._spool.find_office_name(self._settings.office),
             )
         except AxisError as error:
             log.warning("a drop cannot be taken now", extra={"code": error.code})
@@ -197,9 +200,9 @@ class Sender:
                 return True
             self._later(job, error)
             return False
-        except Exception:  # of this one; the others go on
+        except Exception as error:  # of this one; the others go on
             log.exception("a job cannot go on", extra={"job": job.id})
-            self._later(job, AxisError())
+            self._later(job, self._places.explain_full_disk(error) or AxisError())
             return False
         return True
 
@@ -236,7 +239,7 @@ class Sender:
             folder = self._places.sent if job.state == "accepted" else self._places.rejected
             if job.target is None:
                 # Record the name first, so that after a crash the folder is not created twice.
-                day = job.made_at[:10]
+                day = format_day(job.made_at)
                 named = safe_name(job.name, otherwise="van-ban", most=self._places.most_letters)
                 name = free_name(folder, f"{day} {named.removeprefix(f'{day} ')}")
                 job = replace(job, target=name)
@@ -281,18 +284,10 @@ class Sender:
             event = receipt.event.rsplit("/", 1)[-1].rsplit(":", 1)[-1]
             files[f"bien-nhan-{number:02}-{event}.tlog-proof"] = receipt.proof.encode()
         files[SENT_PACKAGE] = body
-        names = self._names([recipient.address for recipient in sent.recipients[:_NAMED]])
-        files["ket-qua.txt"] = staff_notes.accepted(job, sent, names, self._settings.lang)
+        codes = [recipient.address for recipient in sent.recipients]
+        names = fetch_office_names(self._client, self._spool, codes)
+        files[RESULT] = staff_notes.accepted(job, sent, names, self._settings.lang)
         return earlier | files
-
-    def _names(self, codes: Sequence[str]) -> Mapping[str, str]:
-        """Return the names of offices by code, as far as the axis tells us."""
-        names = {}
-        for code in codes:
-            with suppress(ProblemError):
-                office = self._client.office(code).get("office") or {}
-                names[code] = str(office.get("name") or "")
-        return names
 
     def _show_report(self, job: Job) -> None:
         """Write the result of a status next to the document that it is about."""
@@ -326,6 +321,7 @@ class Sender:
                     folder.rmdir()
 
     def _later(self, job: Job, error: AxisError) -> None:
+        job = self._spool.find(Job, job.id) or job  # keep the steps that were recorded meanwhile
         tries = job.tries + 1
         reason = told_of(error, self._settings.lang)
         self._spool.put(

@@ -7,8 +7,10 @@ from typing import Final, Literal
 
 import msgspec
 
+from adapters.folder.places import Places
 from axis.errors import AxisError
 from axis.formats import decoding
+from axis.formats.bounded import read_file
 from axis.formats.forms import as_saved, read_bytes, read_form
 from axis.trust.certificates import read_one
 from axis.trust.keys import load_key
@@ -68,6 +70,7 @@ class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     poll_s: float = 30.0  #: how long one request waits for deliveries
     verdict_s: float = 60.0  #: how long one request waits for a verdict
     look_s: float = 1.0  #: how often outbox is scanned
+    track_s: float = 60.0  #: how often the deliveries of sent documents are checked
     retry_first_s: float = 5.0  #: the first wait after a failure; it doubles
     retry_most_s: float = 900.0  #: the longest such wait
     lang: Literal["vi", "en"] = "vi"  #: language of texts for staff
@@ -98,7 +101,7 @@ def open_signer(settings: AgentSettings, folder: Path) -> Signer:
     """
     path = folder / settings.certificate
     try:
-        data = path.read_bytes()
+        data = read_file(path)
     except OSError as error:
         reason = error.strerror or "unreadable"
         raise AxisError("agent.settings", path=str(path), reason=reason) from error
@@ -111,6 +114,7 @@ def open_signer(settings: AgentSettings, folder: Path) -> Signer:
         token=token.token,
         label=token.label,
         pin_file=folder / token.pin_file,
+        state_folder=Places(folder).state,
     )
     return signer_of_token(key, certificate)
 

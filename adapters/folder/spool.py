@@ -80,6 +80,8 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     about: Mapping[str, str] = {}  #: for packages by VXP: kind, sender, sign, subject
     recipients: tuple[dict[str, Any], ...] = ()  #: their states, as last reported by the axis
     asked_at: float = 0.0  #: when they were reported (seconds since the epoch)
+    shown_states: Mapping[str, int] = {}  #: recipients in each state, as staff last read them
+    notice: str | None = None  #: name of the folder in ``rejected`` that reports failed deliveries
 
 
 class Delivery(msgspec.Struct, frozen=True, kw_only=True):
@@ -93,6 +95,7 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True):
     told: StaffNote | None = None
     tries: int = 0
     given_at: str | None = None  #: when the local eOffice fetched it
+    declined_why: str | None = None  #: the reason that the local eOffice gave for refusing it
 
 
 #: States of jobs and deliveries whose bytes are still needed.
@@ -138,10 +141,10 @@ class Spool:
         self._connection.execute("begin immediate")
         try:
             yield
-        except BaseException:
-            self._connection.execute("rollback")
-            raise
-        self._connection.execute("commit")
+            self._connection.execute("commit")
+        finally:
+            if self._connection.in_transaction:  # on a full disk SQLite has rolled back already
+                self._connection.execute("rollback")
 
     def put(self, value: Job | Delivery, *, due: float = 0.0) -> None:
         """Save a job or a delivery; it is due again at ``due``."""
@@ -240,6 +243,14 @@ class Spool:
         """Return a small value by name, or None."""
         row = self._connection.execute("select value from kept where name = ?", (name,)).fetchone()
         return None if row is None else str(row[0])
+
+    def find_office_name(self, code: str) -> str | None:
+        """Return the name of an office as the axis last reported it, or None."""
+        return self.word(f"name {code}")
+
+    def keep_office_name(self, code: str, name: str) -> None:
+        """Save the name of an office."""
+        self.keep_word(f"name {code}", name)
 
     def keep_word(self, name: str, value: str | None) -> None:
         """Save a small value, or delete it if it is None."""

@@ -8,8 +8,9 @@ from typing import Any, Final
 from adapters.client.values import Recipient, Submission
 from adapters.client.vouched import Instead
 from adapters.folder.spool import Job, StaffNote
+from axis.delivery.causes import CAUSES
 from axis.delivery.lanes import PRIORITIES
-from axis.delivery.states import State
+from axis.delivery.states import OPEN, State
 from axis.envelope.values import (
     Business,
     BusinessType,
@@ -27,6 +28,7 @@ _WORDS: Final[Mapping[Lang, Mapping[str, str]]] = {
     "vi": {
         "sent": "Trục đã tiếp nhận văn bản.",
         "refused": "Văn bản KHÔNG được gửi.",
+        "undelivered": "Trục đã tiếp nhận nhưng KHÔNG giao được cho các nơi nhận dưới đây.",
         "unreported": "Trạng thái này KHÔNG được gửi.",
         "waiting": "Văn bản CHƯA được gửi. Tệp này tự mất đi khi văn bản đã gửi.",
         "suspect": "KHÔNG sử dụng văn bản này: không chứng minh được nguồn gốc hoặc nơi nhận.",
@@ -57,6 +59,7 @@ _WORDS: Final[Mapping[Lang, Mapping[str, str]]] = {
     "en": {
         "sent": "The axis has accepted the document.",
         "refused": "The document was NOT sent.",
+        "undelivered": "The axis accepted this, but did NOT deliver it to the recipients below.",
         "unreported": "This status was NOT sent.",
         "waiting": "The document is NOT sent yet. This file disappears when it is.",
         "suspect": "Do NOT use this document: its origin or its addressee is not proved.",
@@ -141,14 +144,31 @@ STATUSES: Final[Mapping[str, tuple[str, str]]] = {
 }
 
 
-def accepted(job: Job, sent: Submission, names: Mapping[str, str], lang: Lang) -> bytes:
-    """Return the text for a document that the axis accepted; ``names`` are of offices, by code."""
+def accepted(
+    job: Job,
+    sent: Submission,
+    names: Mapping[str, str],
+    lang: Lang,
+    *,
+    problem: StaffNote | None = None,
+) -> bytes:
+    """Return the text for a document that the axis accepted.
+
+    Args:
+        job: the document's job.
+        sent: its current state at the axis.
+        names: the names of offices, by code.
+        lang: the language of the text.
+        problem: why some recipients do not have it.
+    """
     lines = [
+        ("note", problem.text if problem else None),
+        ("next", problem.hint if problem else None),
         ("sign", sent.sign),
         ("package", str(sent.package_id)),
         ("sha256", job.sha256),
         ("at", str(in_vietnam(str(sent.decided_at), lang)) if sent.decided_at else None),
-        ("to", ", ".join(_recipient(recipient, names, lang) for recipient in sent.recipients)),
+        ("to", list_recipients(sent.recipients, names, lang)),
     ]
     return _text("sent", lines, lang, end="receipt")
 
@@ -199,7 +219,10 @@ def came(
         lines += [
             ("sign", envelope.sign),
             ("subject", envelope.title),
-            ("due", f"{envelope.due_at:%Y-%m-%d %H:%M} UTC" if envelope.due_at else None),
+            (
+                "due",
+                str(in_vietnam(envelope.due_at.isoformat(), lang)) if envelope.due_at else None,
+            ),
             ("priority", _priority(envelope.priority, lang)),
             ("to", ", ".join(envelope.addresses)),
             *(("files", name) for name in files),
@@ -294,11 +317,20 @@ def status_line(envelope: StatusEnvelope, lang: Lang) -> bytes:
     return _text(None, lines, lang)
 
 
+def list_recipients(recipients: Iterable[Recipient], names: Mapping[str, str], lang: Lang) -> str:
+    """Return recipients on one line, each with its state and the cause of a delay or failure."""
+    return ", ".join(_recipient(recipient, names, lang) for recipient in recipients)
+
+
 def _recipient(recipient: Recipient, names: Mapping[str, str], lang: Lang) -> str:
     from axis.services.trace.summary import STATES
 
     words = STATES[State(recipient.state)] if recipient.state in set(State) else None
     state = words[lang == "vi"] if words else recipient.state  # of a newer axis
+    cause = CAUSES.get(recipient.held_reason or "")
+    details = [cause.of(lang) if cause else None, recipient.why]
+    if any(details) and recipient.state not in OPEN | {State.CONFIRMED}:
+        state += f" ({': '.join(filter(None, details))})"
     return f"{_office(recipient.address, names.get(recipient.address))}: {state}"
 
 
@@ -307,7 +339,7 @@ def _sender(envelope: Envelope) -> str:
 
 
 def _office(code: str, name: str | None) -> str:
-    return f"{name} ({code})" if name else str(code)
+    return f"{name} ({code})" if name and name != code else str(code)
 
 
 def _text(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import shutil
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
@@ -15,6 +16,7 @@ from adapters.folder.names import MOST_LETTERS, safe_name
 from adapters.folder.places import Content
 from axis.envelope.base64 import decode_pieces
 from axis.envelope.errors import EnvelopeError
+from axis.envelope.executables import HEAD_BYTES
 from axis.envelope.tree import EDXML, parse_tree
 from axis.envelope.unzip import DEFAULT, ZipLimits, is_wrapped, unwrap
 from axis.envelope.values import DocumentEnvelope, Message
@@ -45,13 +47,16 @@ def unpack(
     names |= {content_id: None for content_id in inside if content_id not in names}
     for number, (content_id, name) in enumerate(names.items(), 1):
         safe = safe_name(name, otherwise=f"tep-{number}", taken=[*taken, *found], most=most)
-        if content_id in parts:
-            found[safe] = parts[content_id]
-        elif content_id in inside:
-            data = inside[content_id]
-            is_packed = is_wrapped(data[:4], safe)
-            found[safe] = partial(unwrapping.write, data) if is_packed else data
+        content = parts.get(content_id) or inside.get(content_id)
+        if content is not None:
+            with _open(content) as file:
+                is_packed = is_wrapped(file.read(HEAD_BYTES), name)
+            found[safe] = partial(unwrapping.write, content) if is_packed else content
     return found
+
+
+def _open(content: bytes | Path) -> IO[bytes]:
+    return content.open("rb") if isinstance(content, Path) else io.BytesIO(content)
 
 
 def _inside(body: bytes) -> Iterator[tuple[str, bytes]]:
@@ -75,15 +80,17 @@ class _Unwrapping:
         self._limits = limits
         self._left = limits.total_bytes
 
-    def write(self, data: bytes, file: IO[bytes]) -> None:
+    def write(self, content: bytes | Path, file: IO[bytes]) -> None:
         """Write one attachment, piece by piece."""
         limits = replace(self._limits, total_bytes=self._left)
-        try:
-            _, pieces = unwrap(io.BytesIO(data), limits)
-            for piece in pieces:
-                file.write(piece)
-            self._left -= file.tell()
-        except EnvelopeError:
-            file.seek(0)
-            file.truncate()
-            file.write(data)
+        with _open(content) as wrapper:
+            try:
+                _, pieces = unwrap(wrapper, limits)
+                for piece in pieces:
+                    file.write(piece)
+                self._left -= file.tell()
+            except EnvelopeError:
+                file.seek(0)
+                file.truncate()
+                wrapper.seek(0)
+                shutil.copyfileobj(wrapper, file)

@@ -71,6 +71,8 @@ def _kept(recipient: Recipient) -> dict[str, Any]:
         "delivery_id": str(recipient.delivery_id),
         "address": recipient.address,
         "state": recipient.state,
+        "reason": recipient.held_reason,
+        "why": recipient.why,
         "status_code": recipient.status_code,
         "confirmed_at": recipient.confirmed_at.isoformat() if recipient.confirmed_at else None,
     }

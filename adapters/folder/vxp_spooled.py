@@ -195,11 +195,11 @@ class Spooled:
         return size, answer
 
     async def record_result(
-        self, system_id: str, delivery_id: UUID, result: DeliveryResult
+        self, system_id: str, delivery_id: UUID, result: DeliveryResult, why: str | None
     ) -> None:
         """Save the eOffice's answer about a delivery; another thread forwards it to the axis."""
         if result is not DeliveryResult.PROCESSING:
-            await self.in_thread(self._say, delivery_id, result)
+            await self.in_thread(self._say, delivery_id, result, why)
 
     # --- offices ---
 
@@ -263,7 +263,7 @@ class Spooled:
     ) -> tuple[list[SentPackage], int | None, bool]:
         with self._agent.spool() as spool:
             page, after = spool.newest(Job, before=before)
-        young = [job for job in page if job.made_at >= since.isoformat()]
+        young = [job for job in page if datetime.fromisoformat(job.made_at) >= since]
         by_vxp = [job for job in young if job.door == "vxp"]
         return (
             [sent_package(job) for job in self._progress.of(by_vxp)],
@@ -313,7 +313,7 @@ class Spooled:
             while piece := await self.in_thread(file.read, PIECE):
                 yield piece
 
-    def _say(self, delivery_id: UUID, result: DeliveryResult) -> None:
+    def _say(self, delivery_id: UUID, result: DeliveryResult, why: str | None) -> None:
         step = Step.CONFIRM if result is DeliveryResult.DONE else Step.REFUSE
         with self._agent.spool() as spool, spool.together():
             delivery = self._find(spool.find(Delivery, str(delivery_id)), delivery_id)
@@ -321,12 +321,12 @@ class Spooled:
             after = advance(before, step)
             if step is Step.CONFIRM and before is State.ROUTED:  # a package that was never fetched
                 raise refusal_of(before, step)
-            if after is not before:
-                spool.put(
-                    replace(
-                        delivery, state="agreed" if result is DeliveryResult.DONE else "declined"
-                    )
-                )
+            if after is before:
+                return
+            if step is Step.CONFIRM:
+                spool.put(replace(delivery, state="agreed"))
+            else:
+                spool.put(replace(delivery, state="declined", declined_why=why))
 
     def _refresh_offices(self) -> None:
         if self._offices.is_old:

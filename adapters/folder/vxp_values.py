@@ -86,6 +86,8 @@ def sent_package(job: Job) -> SentPackage:
                 delivery_id=UUID(recipient["delivery_id"]),
                 address=recipient["address"],
                 state=State(recipient["state"]),
+                reason=recipient.get("reason"),
+                why=recipient.get("why"),
                 status_code=recipient["status_code"],
                 confirmed_at=(
                     datetime.fromisoformat(recipient["confirmed_at"])

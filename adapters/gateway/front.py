@@ -9,6 +9,7 @@ import secrets
 import time
 from collections.abc import Callable, Mapping
 from typing import Any, Final
+from urllib.parse import unquote
 
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
@@ -48,6 +49,7 @@ class Front:
         self._settings = settings
         self._connections = connections
         self._proxies = networks_of(settings.proxies)
+        self._prefix = settings.prefix
         self._run = secrets.token_hex(4)  #: prefix of this process's request ids
         self._numbers = itertools.count(1)
         self._app: ASGIApp = self._route
@@ -61,6 +63,9 @@ class Front:
         request_id = f"{self._run}{next(self._numbers):08x}"
         state = scope.setdefault("state", {})
         state["request_id"] = request_id
+        state["prefix"] = self._prefix
+        if self._prefix:
+            scope["path"] = self._remove_prefix(scope["path"])
         client = scope.get("client")
         state["from_proxy"] = bool(self._proxies) and is_among(
             client[0] if client else None, self._proxies
@@ -84,6 +89,11 @@ class Front:
             if answer.started:
                 raise  # the server closes the connection: half an answer must not look complete
             await refuse(scope, answer.send, as_refusal(error))
+
+    def _remove_prefix(self, path: str) -> str:
+        """Return a path without the public prefix, which a proxy may or may not have removed."""
+        rest = path.removeprefix(unquote(self._prefix))
+        return rest if rest.startswith("/") and self._api_name(rest) != "none" else path
 
     def _api_name(self, path: str) -> str:
         """Return an API's name for metrics; never text chosen by the caller."""
@@ -154,6 +164,7 @@ async def refuse(
         language_of(accepted.decode("latin-1")),
         instance=f"urn:axis:request:{scope['state'].get('request_id', '')}",
         more=more,
+        prefix=scope["state"].get("prefix", ""),
     )
     headers = [(n.encode(), v.encode("latin-1", "replace")) for n, v in headers_of(refusal)]
     headers.append((b"content-length", str(len(body)).encode()))

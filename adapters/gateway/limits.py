@@ -87,6 +87,19 @@ def _left(expiry: int, now: float) -> float:
     return expiry - now % expiry
 
 
+def parse_rate(text: str, *, source: str) -> RateLimitItem:
+    """Return the rate of a setting.
+
+    Raises:
+        AxisError: ``settings.invalid``: it is not of the form ``NUMBER/minute``.
+    """
+    try:
+        return parse(text)
+    except ValueError as error:
+        reason = f"{text!r} is not a rate such as 10/minute"
+        raise AxisError("settings.invalid", source=source, reason=reason) from error
+
+
 class Limits:
     """Counts requests and refuses excess; shared by all APIs of a process."""
 
@@ -96,10 +109,10 @@ class Limits:
         Raises:
             AxisError: ``settings.invalid``: one of them is not of the form ``NUMBER/minute``.
         """
+        self._rate = parse_rate(settings.rate, source="[gateway] rate")
+        self._anonymous = parse_rate(settings.anonymous_rate, source="[gateway] anonymous_rate")
+        self._quota = parse_rate(settings.quota, source="[gateway] quota")
         try:
-            self._rate = parse(settings.rate)
-            self._anonymous = parse(settings.anonymous_rate)
-            self._quota = parse(settings.quota)
             in_memory = settings.limits_store == "memory://"
             store = _Memory() if in_memory else storage_from_string(settings.limits_store)
         except Exception as error:  # the library raises what its stores raise

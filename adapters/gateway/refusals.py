@@ -115,6 +115,7 @@ def problem(
     also: Sequence[Refusal] = (),
     instance: str | None = None,
     more: Mapping[str, Any] | None = None,
+    prefix: str = "",
 ) -> bytes:
     """Return the JSON of problem details.
 
@@ -124,10 +125,11 @@ def problem(
         also: all errors of the same package, for the member ``errors``.
         instance: id of the request, for questions to the operator.
         more: additional members.
+        prefix: the path under which the axis is published.
     """
     refusal = shown(refusal)
     members: dict[str, Any] = {
-        "type": f"/v1/errors/{refusal.code}",
+        "type": f"{prefix}/v1/errors/{refusal.code}",
         "title": refusal.text(lang),
         "status": status_of(refusal),
         **describe(refusal, lang),

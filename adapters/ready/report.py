@@ -15,6 +15,7 @@ from adapters.ready.stage import Fault
 from adapters.ready.words import Words
 from axis import __version__
 from axis.errors import Lang
+from axis.formats.bounded import read_file
 from axis.formats.plain import one_line
 from axis.ledger.note import Note, VerifierKey, parse_note, verify_note
 from axis.services.ledger.signing import signer_named
@@ -100,7 +101,7 @@ def read_report(path: Path, key: VerifierKey) -> str:
     Raises:
         AxisError: it is no report, or was changed after it was signed with this key.
     """
-    note = parse_note(path.read_bytes())
+    note = parse_note(read_file(path))
     verify_note(note, [key])
     return note.text
 

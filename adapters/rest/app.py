@@ -47,8 +47,13 @@ def make_app(installation: Installation, limits: Limits) -> ASGIApp:
     return RestApp(installation, limits)
 
 
-def all_operations(*, submitting: int = 1) -> tuple[Operation, ...]:
-    """Return the table of operations; ``submitting`` packages are read at once."""
+def all_operations(*, submitting: int = 1, prefix: str = "") -> tuple[Operation, ...]:
+    """Return the table of operations.
+
+    Args:
+        submitting: how many packages are read at once.
+        prefix: the path under which the axis is published.
+    """
     table = (
         *sending_table.operations(Submissions(submitting)),
         *parts.OPERATIONS,
@@ -92,7 +97,7 @@ def all_operations(*, submitting: int = 1) -> tuple[Operation, ...]:
     )
     deprecations = going(table)
     everything = (*table, listing, description)
-    described = msgspec.json.encode(document(everything))
+    described = msgspec.json.encode(document(everything, prefix))
     return everything
 
 
@@ -102,7 +107,8 @@ class RestApp:
     def __init__(self, installation: Installation, limits: Limits) -> None:
         self._installation = installation
         self._limits = limits
-        table = all_operations(submitting=installation.settings.gateway.submitting)
+        gateway = installation.settings.gateway
+        table = all_operations(submitting=gateway.submitting, prefix=gateway.prefix)
         self._public = [compile_path(operation.path)[0] for operation in table if operation.public]
         self._router = Router(
             routes=[
@@ -142,7 +148,8 @@ class _Path:
             raise AxisError("http.method", expected=self._allowed, got=method[:20])
         if operation.deprecated is not None:
             # Read by the front, which also sends the errors.
-            scope["state"]["fields"] = operation.deprecated.fields
+            prefix = self._installation.settings.gateway.prefix
+            scope["state"]["fields"] = operation.deprecated.build_headers(prefix)
         caller = scope.get("axis.caller")
         if operation.scope is not None and caller is not None:
             caller.demand(operation.scope)

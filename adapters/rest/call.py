@@ -19,7 +19,7 @@ from adapters.gateway.reading import length_of, read_pieces
 from adapters.gateway.refusals import language_of
 from axis.directory.values import parse_moment
 from axis.errors import AxisError, Lang
-from axis.structs import ready
+from axis.structs import describe_json_error, ready
 from axis.trust.access.values import Caller
 
 #: The largest JSON body.
@@ -235,7 +235,9 @@ class Call:
         try:
             return msgspec.json.decode(content, type=ready(kind))
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
-            raise AxisError("http.parameter", name="body", reason=str(error)[:200]) from error
+            raise AxisError(
+                "http.parameter", name="body", reason=describe_json_error(error)
+            ) from error
 
     def prefers(self, name: str) -> str | None:
         """Return the value of a preference (RFC 7240); ``""`` if it has no value.

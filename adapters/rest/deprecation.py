@@ -45,12 +45,11 @@ class Deprecation:
         if self.sunset - self.since < STAYS:
             raise ValueError(f"gone on {self.sunset}, less than two years after {self.since}")
 
-    @property
-    def fields(self) -> dict[str, str]:
-        """The headers to add to every answer."""
+    def build_headers(self, prefix: str) -> dict[str, str]:
+        """Return the headers to add to every answer of an axis that is published under a path."""
         links = (
-            f'</v1{LIST_PATH}>; rel="deprecation"; type="application/json"',
-            f'</v1{self.instead}>; rel="successor-version"',
+            f'<{prefix}/v1{LIST_PATH}>; rel="deprecation"; type="application/json"',
+            f'<{prefix}/v1{self.instead}>; rel="successor-version"',
         )
         return {
             "deprecation": f"@{int(_instant(self.since).timestamp())}",

@@ -32,8 +32,8 @@ _GROUPS: Final = {
 }
 
 
-def document(operations: Iterable[Operation]) -> dict[str, Any]:
-    """Return the OpenAPI document for the operations."""
+def document(operations: Iterable[Operation], prefix: str = "") -> dict[str, Any]:
+    """Return the OpenAPI document for the operations of an axis that is published under a path."""
     table = list(operations)
     shapes = _shapes(table)
     schemas, components = msgspec.json.schema_components(shapes, ref_template=_REFERENCE)
@@ -54,7 +54,7 @@ def document(operations: Iterable[Operation]) -> dict[str, Any]:
             ),
             "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"},
         },
-        "servers": [{"url": "/v1"}],
+        "servers": [{"url": f"{prefix}/v1"}],
         "security": [{"bearer": []}, {"certificate": []}],
         "tags": [{"name": name, "description": text} for name, text in _GROUPS.items()],
         "paths": paths,

@@ -41,7 +41,7 @@ from axis.trust.access.values import Scope
 
 #: The most deliveries confirmed by one request.
 CONFIRMED_AT_ONCE: Final = 500
-_WHY_MOST: Final = 500
+WHY_MOST: Final = 500
 
 Places = Mapping[Lane, tuple[datetime, UUID]]
 
@@ -140,8 +140,8 @@ async def refuse(call: Call) -> Answer:
     """Record that a system cannot store a delivery."""
     request = await call.json(Refusing)
     why = request.why.strip()
-    if not 1 <= len(why) <= _WHY_MOST or "\x00" in why:
-        raise AxisError("http.parameter", name="why", reason=f"1 to {_WHY_MOST} characters")
+    if not 1 <= len(why) <= WHY_MOST or "\x00" in why:
+        raise AxisError("http.parameter", name="why", reason=f"1 to {WHY_MOST} characters")
     delivery = await call.installation.take_step(
         call.caller.system_id, call.identifier("delivery_id"), Step.REFUSE, why=why
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Mapping
 from typing import Final
 from uuid import UUID
 
@@ -34,6 +34,7 @@ from axis.services.packages import (
     find_verdict,
     sent_packages,
 )
+from axis.services.trace.gather import find_failure_reasons
 from axis.structs import ready
 
 log = logging.getLogger(__name__)
@@ -116,7 +117,10 @@ async def show(call: Call) -> Answer:
         expected.cancel()
     if verdict.package.system_id != call.caller.system_id:
         raise AxisError("package.unknown", package_id=str(package_id))
-    return as_json(_package(call, verdict, everyone=True))
+    reasons = await installation.in_thread(
+        find_failure_reasons, installation.engine, verdict.deliveries
+    )
+    return as_json(_package(call, verdict, everyone=True, reasons=reasons))
 
 
 async def sent(call: Call) -> Answer:
@@ -232,12 +236,15 @@ async def _verdict_answer(call: Call, verdict: Verdict, receipts: Steps | None) 
         also=faults or [package.refusal],
         instance=f"urn:axis:request:{call.scope['state']['request_id']}",
         more={"package_id": package.id, "status": 422},
+        prefix=call.installation.settings.gateway.prefix,
     )
     headers = dict(headers_of(package.refusal)) | {"location": where}
     return Answer(status=422, body=content, headers=headers)
 
 
-def _package(call: Call, verdict: Verdict, *, everyone: bool) -> Package:
+def _package(
+    call: Call, verdict: Verdict, *, everyone: bool, reasons: Mapping[UUID, str] | None = None
+) -> Package:
     record = verdict.package
     here = call.url(f"/v1/packages/{record.id}")
     links = {"self": here, "body": f"{here}/body"}
@@ -249,6 +256,7 @@ def _package(call: Call, verdict: Verdict, *, everyone: bool) -> Package:
         refusal=fault_of(record.refusal, call.lang) if record.refusal else None,
         links=links,
         everyone=everyone,
+        reasons=reasons or {},
     )
 
 

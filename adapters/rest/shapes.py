@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Final
 from uuid import UUID
@@ -36,6 +36,7 @@ class Recipient(Shape, frozen=True):
     confirmed_at: datetime | None
     ended_at: datetime | None
     redirect_of: UUID | None
+    why: str | None = None  #: the reason given for refusing or ending it; not filled in lists
 
 
 class Problem(Shape, frozen=True, omit_defaults=True):
@@ -205,6 +206,7 @@ def package_of(
     refusal: Fault | None,
     links: dict[str, str],
     everyone: bool,
+    reasons: Mapping[UUID, str],
 ) -> Package:
     """Return a judged package in the API's form."""
     shown = deliveries if everyone or len(deliveries) <= RECIPIENTS_SHOWN else ()
@@ -227,11 +229,11 @@ def package_of(
         earlier_package_id=record.earlier_package_id,
         recipient_count=len(deliveries),
         recipient_states=dict(Counter(delivery.state.value for delivery in deliveries)),
-        recipients=[recipient_of(delivery) for delivery in shown],
+        recipients=[recipient_of(delivery, reasons.get(delivery.id)) for delivery in shown],
     )
 
 
-def recipient_of(delivery: values.Delivery) -> Recipient:
+def recipient_of(delivery: values.Delivery, why: str | None = None) -> Recipient:
     """Return an addressee in the sender's view, which does not name the receiving system."""
     return Recipient(
         delivery_id=delivery.id,
@@ -244,6 +246,7 @@ def recipient_of(delivery: values.Delivery) -> Recipient:
         confirmed_at=delivery.confirmed_at,
         ended_at=delivery.ended_at,
         redirect_of=delivery.redirect_of,
+        why=why,
     )
 
 

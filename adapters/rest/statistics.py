@@ -10,6 +10,7 @@ from adapters.rest.call import Call
 from adapters.rest.operation import Content, Operation, Parameter
 from adapters.rest.shapes import Shape
 from axis.errors import AxisError
+from axis.formats.days import add_clamped, is_whole_day
 from axis.formats.writing import BYTE_ORDER_MARK
 from axis.services.figures.feed import By, Row, as_csv, whole_hours
 from axis.services.figures.feed import statistics as count
@@ -31,7 +32,9 @@ async def statistics(call: Call) -> Answer:
     """Return the counts as JSON or CSV."""
     now = call.now
     until = call.instant("until") or now
-    since = call.instant("since") or until - timedelta(hours=1)
+    since = call.instant("since") or add_clamped(until, timedelta(0)) - timedelta(hours=1)
+    if since == until and is_whole_day(call.text("until") or ""):  # an empty range is never meant
+        until = add_clamped(until, timedelta(days=1))
     by = call.text("by") or By.OFFICE.value
     if by not in set(By):
         raise AxisError("http.parameter", name="by", reason=" | ".join(By))
@@ -75,7 +78,9 @@ OPERATIONS: Final = (
         scope=Scope.STATISTICS,
         query=(
             Parameter(name="since", meaning="A day or an instant; default: an hour before `until`"),
-            Parameter(name="until", meaning="A day or an instant; default: now"),
+            Parameter(
+                name="until", meaning="Exclusive end, unless it is the day of `since`; default: now"
+            ),
             Parameter(
                 name="by",
                 meaning="What makes a row, beside hour and type",

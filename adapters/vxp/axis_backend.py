@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable, Collection, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Final, ParamSpec, TypeVar
 from uuid import UUID
@@ -17,6 +17,7 @@ from adapters.rest.call import Call
 from adapters.rest.operation import EDXML
 from adapters.vxp import directory
 from adapters.vxp.backend import (
+    FAILED,
     Bounds,
     DeliveryResult,
     RecipientState,
@@ -46,6 +47,7 @@ from axis.services.packages import (
     packages_between,
     sent_packages,
 )
+from axis.services.trace.gather import find_failure_reasons
 from axis.trust.attachments import AttachmentReport, summarize_report
 
 if TYPE_CHECKING:
@@ -60,7 +62,6 @@ SENT_PAGE: Final = 200
 CAME_PAGE: Final = 500
 SENT_BEFORE: Final = "Nơi gửi đã gửi một văn bản cùng DocumentId trước đó"
 UNDER_WAY: Final = "Đã tiếp nhận, đang kiểm tra"
-FAILED: Final = "updateStatus fail"
 
 
 class AxisBackend:
@@ -155,7 +156,7 @@ class AxisBackend:
             }
             verdicts = load_verdicts(self._engine, package_ids)
             return [
-                _judged_as_sent(verdicts[package_id])
+                self._describe_judged(verdicts[package_id])
                 if package_id in verdicts
                 else _unjudged_as_sent(unjudged[package_id])
                 for package_id in package_ids
@@ -179,7 +180,8 @@ class AxisBackend:
             sent_packages, self._engine, system_id, before=before, limit=SENT_PAGE
         ):
             before = (page[-1].package.decided_at, page[-1].package.id)
-            yield [_judged_as_sent(sent) for sent in page if sent.package.decided_at >= since]
+            recent = [sent for sent in page if sent.package.decided_at >= since]
+            yield await self.in_thread(list, map(self._describe_judged, recent))
             if before[0] < since:
                 return
 
@@ -237,13 +239,15 @@ class AxisBackend:
         return size_bytes, answer
 
     async def record_result(
-        self, system_id: str, delivery_id: UUID, result: DeliveryResult
+        self, system_id: str, delivery_id: UUID, result: DeliveryResult, why: str | None
     ) -> None:
         """Record a client's answer about a delivery."""
         if result is DeliveryResult.DONE:
             await self._installation.take_step(system_id, delivery_id, Step.CONFIRM)
         elif result is DeliveryResult.FAIL:
-            await self._installation.take_step(system_id, delivery_id, Step.REFUSE, why=FAILED)
+            await self._installation.take_step(
+                system_id, delivery_id, Step.REFUSE, why=why or FAILED
+            )
 
     # --- offices ---
 
@@ -272,6 +276,9 @@ class AxisBackend:
         return (await self.in_thread(self._installation.offices.current)).directory
 
     # --- in threads ---
+
+    def _describe_judged(self, verdict: Verdict) -> SentPackage:
+        return _judged_as_sent(verdict, find_failure_reasons(self._engine, verdict.deliveries))
 
     def _parts(self, held: DeliveryWithBody) -> Sequence[PackagePart]:
         """Return a delivery's separate attachments, if this API can deliver them.
@@ -324,7 +331,7 @@ def _unjudged_as_sent(package: UnjudgedPackage) -> SentPackage:
     )
 
 
-def _judged_as_sent(verdict: Verdict) -> SentPackage:
+def _judged_as_sent(verdict: Verdict, reasons: Mapping[UUID, str]) -> SentPackage:
     package = verdict.package
     return SentPackage(
         package_id=package.id,
@@ -341,6 +348,7 @@ def _judged_as_sent(verdict: Verdict) -> SentPackage:
                 address=delivery.address,
                 state=delivery.state,
                 reason=delivery.held_reason,
+                why=reasons.get(delivery.id),
                 status_code=delivery.status_code,
                 confirmed_at=delivery.confirmed_at,
             )

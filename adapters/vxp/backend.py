@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator, Callable, Collection, Iterator, Seque
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, ParamSpec, Protocol, TypeVar
+from typing import Any, Final, ParamSpec, Protocol, TypeVar
 from uuid import UUID
 
 from starlette.types import Scope
@@ -22,6 +22,9 @@ from axis.delivery.states import State
 
 P = ParamSpec("P")
 R = TypeVar("R")
+
+#: The recorded reason of a refusal for which the client gave none.
+FAILED: Final = "updateStatus fail"
 
 #: Offices in the client's format.
 Rows = Iterator[dict[str, Any]]
@@ -55,6 +58,7 @@ class RecipientState:
     status_code: str | None
     confirmed_at: datetime | None
     reason: str | None = None  #: why it is held, set aside or ended
+    why: str | None = None  #: the words of the system or operator that ended it
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -156,9 +160,9 @@ class Backend(Protocol):
         """
 
     async def record_result(
-        self, system_id: str, delivery_id: UUID, result: DeliveryResult
+        self, system_id: str, delivery_id: UUID, result: DeliveryResult, why: str | None
     ) -> None:
-        """Record a client's answer about a delivery; this is idempotent.
+        """Record a client's answer about a delivery, with its reason; this is idempotent.
 
         Raises:
             DeliveryUnknownError, DeliveryOverError, TransitionRefusedError: it is not possible now.

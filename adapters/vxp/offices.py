@@ -15,7 +15,7 @@ from adapters.vxp.answers import accepted, listed
 from adapters.vxp.backend import Rows
 from adapters.vxp.request import Request
 from axis.errors import AxisError
-from axis.structs import ready
+from axis.structs import describe_json_error, ready
 
 log = logging.getLogger(__name__)
 
@@ -96,7 +96,7 @@ async def _registering(request: Request) -> Registering:
     try:
         registering = msgspec.json.decode(body, type=ready(Registering))
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
-        raise AxisError("vxp.parameter", name="body", reason=str(error)[:200]) from error
+        raise AxisError("vxp.parameter", name="body", reason=describe_json_error(error)) from error
     for name in ("code", "name", "mail"):
         if not getattr(registering, name).strip():
             raise AxisError("vxp.parameter", name=name, reason="it is missing")

@@ -9,6 +9,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from adapters.rest.answer import Answer
+from adapters.rest.receiving import WHY_MOST
 from adapters.vxp.answers import DONE, JSON, Rows, accepted, listed, time_text
 from adapters.vxp.backend import DeliveryResult, WaitingDelivery
 from adapters.vxp.codes import OK
@@ -53,8 +54,15 @@ async def update(request: Request) -> Answer:
         raise AxisError(
             "vxp.parameter", name="status", reason="done, fail or processing"
         ) from error
-    await request.backend.record_result(request.system_id, delivery_id, word)
+    await request.backend.record_result(request.system_id, delivery_id, word, _read_reason(request))
     return accepted()
+
+
+def _read_reason(request: Request) -> str | None:
+    """Return ``description`` on one line; a long or odd text does not invalidate the answer."""
+    text = " ".join(request.signed.values.get("description", ()))
+    printable = "".join(letter if letter.isprintable() else " " for letter in text)
+    return " ".join(printable.split())[:WHY_MOST] or None
 
 
 def counting(kind: str) -> Callable[[Request], Awaitable[Answer]]:

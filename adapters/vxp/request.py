@@ -17,13 +17,20 @@ from adapters.vxp.kinds import TYPES, USUAL
 from adapters.vxp.signature import Signed
 from axis.directory.values import VIETNAM
 from axis.errors import AxisError
+from axis.formats.days import add_clamped
 
 #: A function that returns the deliveries or packages with an id in a range.
 Between = Callable[[str, UUID, UUID], Awaitable[Collection[UUID]]]
 
 #: Date formats of different makers' clients.
 _DAYS: Final = ("%d/%m/%Y", "%Y/%m/%d", "%Y-%m-%d", "%d-%m-%Y", "%Y%m%d")
-_TIMES: Final = ("", " %H:%M:%S", "T%H:%M:%S", " %H:%M")
+#: Formats of the time after a date, each with the length of the period that it names.
+_TIMES: Final = {
+    "": timedelta(days=1),
+    " %H:%M:%S": timedelta(seconds=1),
+    "T%H:%M:%S": timedelta(seconds=1),
+    " %H:%M": timedelta(minutes=1),
+}
 
 PAGE_MOST: Final = 1000
 
@@ -91,7 +98,7 @@ class Request:
         return TYPES[word]
 
     def span(self) -> tuple[datetime | None, datetime | None]:
-        """Return ``fromDate`` and ``toDate``; a date without a time means the whole day.
+        """Return the start of ``fromDate``, and the end of the day or second of ``toDate``.
 
         Raises:
             AxisError: ``vxp.parameter``: one of them is invalid.
@@ -123,10 +130,10 @@ class Request:
         if text is None:
             return None
         for day in _DAYS:
-            for time in _TIMES:
+            for time, length in _TIMES.items():
                 try:
                     at = datetime.strptime(text, day + time).replace(tzinfo=VIETNAM)
                 except (ValueError, OverflowError):
                     continue
-                return at + timedelta(days=1) if end and not time else at
+                return add_clamped(at, length if end else timedelta(0))
         raise AxisError("vxp.parameter", name=name, reason="a day such as 30/09/2026 or 2026-09-30")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 from uuid import UUID
 
@@ -20,6 +20,7 @@ from axis.delivery.states import State
 from axis.errors import AxisError
 
 WAITS: Final = "Da tiep nhan, dang kiem tra; ket qua xem tai getSentEdocList"
+_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 AGAIN: Final = "Thanh cong; da co van ban cung DocumentId gui truoc do"
 TAKEN_ONLY: Final = "Quá hạn: hệ thống nơi nhận đã lấy về nhưng không xác nhận"
@@ -105,7 +106,8 @@ async def sent(request: Request) -> Answer:
     since, until = request.span()
     passed, wanted = request.page()
     if since is None:
-        since = request.backend.now() - timedelta(days=request.backend.bounds.sent_days)
+        now, period = request.backend.now(), timedelta(days=request.backend.bounds.sent_days)
+        since = max(min(until or now, now), _EPOCH) - period
     return await listed(_sent(request, kind, since, until, passed, wanted))
 
 
@@ -164,6 +166,8 @@ def _recipient(request: Request, recipient: RecipientState) -> dict[str, str]:
     word, text = RECEIVED[recipient.state]
     if recipient.reason == "unconfirmed":
         text = TAKEN_ONLY
+    if recipient.why:
+        text += f": {recipient.why}"
     if recipient.status_code:
         text += f"; {recipient.status_code} {_STATUS.get(recipient.status_code, '')}".rstrip()
     return {

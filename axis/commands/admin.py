@@ -13,6 +13,7 @@ from axis.commands.days import Day
 from axis.commands.language import translate
 from axis.commands.output import json_option, rows_option, say, show_object, show_rows
 from axis.commands.renamed import Renamed
+from axis.directory.values import VIETNAM
 from axis.trust.duties import Role
 
 if TYPE_CHECKING:
@@ -126,7 +127,7 @@ def list_(session: Session, as_json: bool) -> None:
     cls=Renamed,
     formerly=["--since"],
     type=Day(),
-    help="Only from this day on (UTC).",
+    help="From this day on, such as 2026-11-01.",
 )
 @click.option("--limit", default=100, help="At most so many, the newest.", show_default=True)
 @rows_option
@@ -148,7 +149,7 @@ def acts(
     """
     from axis.services.people.acts import list_acts
 
-    start = since.replace(tzinfo=UTC) if since else None
+    start = since.replace(tzinfo=VIETNAM) if since else None
     recorded = list_acts(session.engine, who=who, command=command, since=start, limit=limit)
     rows = [
         {

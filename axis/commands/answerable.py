@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from axis.formats.bounded import read_file
 from axis.formats.plain import host_of
 
 if TYPE_CHECKING:
@@ -168,7 +169,7 @@ def _hidden(context: click.Context) -> bytes:
         if not isinstance(parameter.type, click.Path):
             content = str(value).encode()
         else:
-            content = Path(value).read_bytes() if Path(value).is_file() else b""
+            content = read_file(Path(value)) if Path(value).is_file() else b""
         hidden.append(f"{parameter.name} {len(content)} ".encode() + content)
     return b"".join(hidden)
 

@@ -33,8 +33,8 @@ from axis.commands.session import Session
     metavar="DAY",
     help="Who belongs to the branch: as of this day or instant; default: now.",
 )
-@click.option("--from", "begin", type=DAY, help="First day (UTC).")
-@click.option("--until", "end", type=DAY, help="Last day (UTC).")
+@click.option("--from", "begin", type=DAY, help="First day.")
+@click.option("--until", "end", type=DAY, help="Last day.")
 @click.option("--document", help="Only this DocumentId or number/notation.")
 @click.option(
     "--type",

@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 
 from axis.commands.output import json_option, say, show_object
+from axis.formats.bounded import read_file
 
 _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 _FOLDER = click.Path(file_okay=False, path_type=Path)
@@ -84,6 +85,6 @@ def crl(folder: Path, revoked: Path | None, days: int) -> None:
 
     now = datetime.now(UTC)
     if revoked is not None:
-        pki.revoke(folder, read_one(revoked.read_bytes(), source=str(revoked)), now=now)
+        pki.revoke(folder, read_one(read_file(revoked), source=str(revoked)), now=now)
     pki.write_crls(folder, now=now, days=days)
     say("made the lists in {folder}, fresh for {days} days", folder=folder / "crls", days=days)

@@ -17,6 +17,7 @@ import click
 from axis.commands.language import translate
 from axis.commands.output import say, show_object, show_table
 from axis.commands.session import Session
+from axis.formats.bounded import read_file
 
 if TYPE_CHECKING:
     from axis.testing.bench.differences import Difference
@@ -70,7 +71,7 @@ def _before(compare: Path, bench: str) -> Mapping[str, Any]:
     """Read the figures to compare with, before anything is measured."""
     from axis.testing.bench.differences import parse_figures
 
-    return parse_figures(compare.read_bytes(), bench=bench, source=str(compare))
+    return parse_figures(read_file(compare), bench=bench, source=str(compare))
 
 
 def servers_options(function: _F) -> _F:

@@ -10,7 +10,7 @@ import click
 
 from axis.commands.language import translate
 from axis.commands.lists import showing_problems
-from axis.commands.office import instant_of
+from axis.commands.office import instant_of, parse_until
 from axis.commands.output import (
     is_table,
     json_option,
@@ -20,6 +20,7 @@ from axis.commands.output import (
     show_object,
     show_refusal,
     show_rows,
+    vietnam_time,
 )
 from axis.commands.renamed import reason_option
 from axis.commands.session import Session
@@ -79,7 +80,7 @@ def register(
         session.engine,
         found,
         valid_from=instant_of(since),
-        valid_to=instant_of(until) if until else None,
+        valid_to=parse_until(until) if until else None,
         now=datetime.now(UTC),
     ):
         if each.error is not None:
@@ -378,8 +379,8 @@ def _facts(
 def _plain(value: object) -> str:
     if isinstance(value, list):
         return "; ".join(
-            f"{b['office']} from {b['from']:%Y-%m-%d %H:%M}"
-            + (f" until {b['until']:%Y-%m-%d %H:%M}" if b["until"] else "")
+            f"{b['office']} from {vietnam_time(b['from'])}"
+            + (f" until {vietnam_time(b['until'])}" if b["until"] else "")
             for b in value
         )
     if value is None:

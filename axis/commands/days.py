@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 import click
@@ -17,14 +17,14 @@ class Day(click.DateTime):
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
     ) -> datetime:
         """Return midnight of the day."""
-        from axis.formats.days import read_day
+        from axis.formats.days import add_clamped, read_day
 
         try:
             day = read_day(value) if isinstance(value, str) else value
             found: datetime = super().convert(day, param, ctx)
         except (ValueError, click.BadParameter):
             self.fail(no_day(value), param, ctx)
-        return found
+        return add_clamped(found, timedelta(0))
 
 
 DAY: Final = Day(["%Y-%m-%d"])

@@ -14,6 +14,7 @@ from axis.commands.output import json_option, rows_option, say, show_object, sho
 from axis.commands.renamed import Renamed
 from axis.commands.session import Session
 from axis.errors import AxisError
+from axis.formats.bounded import read_file
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -92,7 +93,7 @@ def new(
         "office": office,
         "code": code.text,
         "log_key": str(own_key(session, newest_log(session.engine, None))),
-        "ca": "".join(_as_pem(read_all(ca.read_bytes(), source=str(ca)))) if ca else "",
+        "ca": "".join(_as_pem(read_all(read_file(ca), source=str(ca)))) if ca else "",
         "crl_urls": list(settings.trust.crl_urls),
         "anchors": _as_pem(material.anchors),
         "intermediates": _as_pem(material.intermediates),
@@ -192,7 +193,7 @@ def approve(
 
     def certificate_for(enrollment: Enrollment) -> Certificate:
         if certificate is not None:
-            return read_one(certificate.read_bytes(), source=str(certificate))
+            return read_one(read_file(certificate), source=str(certificate))
         if authority is None or enrollment.spki is None:
             raise AxisError("enrollment.certificate", reason="–")
         return certify(

@@ -20,6 +20,7 @@ from axis.commands.output import (
 )
 from axis.commands.renamed import Renamed
 from axis.commands.session import Session
+from axis.formats.bounded import read_files, read_package
 
 if TYPE_CHECKING:
     from axis.envelope.limits import Limits
@@ -114,7 +115,7 @@ def new(
         given["about"] = [{key: value for key, value in named.items() if value}]
     text = read_bytes(form_file) if form_file else b""
     form = parse_form(text, given, source=str(form_file or "axis envelope new"))
-    contents = [file.read_bytes() for file in files]
+    contents = read_files(files, _limits(session).package_bytes)
     for file, data in zip(files, contents, strict=True):
         if not data:
             raise AxisError("attachment.empty", file=str(file))
@@ -149,8 +150,9 @@ def show(session: Session, file: Path, as_json: bool) -> None:
     from axis.commands.envelope_fields import as_fields, as_object
     from axis.envelope.package import parse
 
-    body = file.read_bytes()
-    package = parse(body, _limits(session))
+    limits = _limits(session)
+    body = read_package(file, limits.package_bytes)
+    package = parse(body, limits)
     if as_json:
         digest = hashlib.sha256(body).hexdigest()
         described = {"file": str(file), "sha256": digest, "size_bytes": len(body)}
@@ -180,14 +182,16 @@ def lint(context: click.Context, session: Session, files: tuple[Path, ...], as_j
     refused = False
     limits = _limits(session)
     for file in files:
-        body = file.read_bytes()
+        body = None
         try:
+            body = read_package(file, limits.package_bytes)
             remarks = look(body, limits)
         except AxisError as error:
             if error.fault is not Fault.INPUT:
                 raise
             refused = True
-            for refusal in diagnose(body, limits) or [error.refusal]:
+            refusals = [] if body is None else diagnose(body, limits)
+            for refusal in refusals or [error.refusal]:
                 _show_refusal(file, refusal, session, as_json)
             continue
         for remark in remarks:

@@ -8,7 +8,7 @@ from typing import Final
 
 import msgspec
 
-from axis.commands.output import instant
+from axis.commands.output import instant, vietnam_time
 from axis.delivery.lanes import PRIORITIES
 from axis.envelope.dates import WrittenDate, WrittenTime
 from axis.envelope.values import (
@@ -98,7 +98,7 @@ def _message(envelope: Message) -> Iterator[Row]:
     yield "to", ", ".join(map(str, envelope.addresses))
     yield "sign", envelope.sign or ""
     yield "subject", envelope.title or ""
-    yield "due", f"{envelope.due_at:%Y-%m-%d %H:%M} UTC" if envelope.due_at else ""
+    yield "due", vietnam_time(envelope.due_at) if envelope.due_at else ""
 
 
 def _document(envelope: DocumentEnvelope, language: int) -> Iterator[Row]:

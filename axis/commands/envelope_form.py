@@ -223,7 +223,11 @@ def _invalid(problem: str, **facts: Fact) -> EnvelopeError:
 
 
 def compose(
-    form: Form, files: Sequence[tuple[str, str | None, bytes]], *, now: datetime
+    form: Form,
+    files: Sequence[tuple[str, str | None, bytes]],
+    *,
+    now: datetime,
+    sender_name: str | None = None,
 ) -> tuple[Envelope, list[str]]:
     """Return the envelope that a form describes, and the ContentId of each file.
 
@@ -231,15 +235,20 @@ def compose(
         form: the content; defaults are today's date and a DocumentId in the standard's format.
         files: name, declared type and SHA-256 of each attachment.
         now: the time of sending.
+        sender_name: the sender's name, if the form has none. Existing receivers show a sender by
+            its name only, so the code is written where the name is unknown.
 
     Raises:
         EnvelopeError: ``envelope.form-invalid``: a key that this type of package needs is missing,
             or no valid date or status.
     """
+    sender = _office(form.sender)
+    name = sender.organ_name or sender_name or sender.organ_id
+    sender = msgspec.structs.replace(sender, organ_name=name)
     if form.type == "status":
         if files:
             raise _invalid("form.no-attachments")
-        return _status(form, now), []
+        return _status(form, sender, now), []
     manifest = tuple(
         ManifestReference(
             content_id=f"{index:03d}-{digest.hex()[:24]}",
@@ -249,15 +258,16 @@ def compose(
         )
         for index, (name, content_type, digest) in enumerate(files, start=1)
     )
-    return _document(form, manifest, now), [reference.content_id for reference in manifest]
+    content_ids = [reference.content_id for reference in manifest]
+    return _document(form, sender, manifest, now), content_ids
 
 
 def _document(
     form: Form,
+    sender: Organization,
     manifest: tuple[ManifestReference, ...],
     now: datetime,
 ) -> DocumentEnvelope:
-    sender = _office(form.sender)
     code = Code(number=_need(form, "number"), notation=_need(form, "notation"))
     today = now.astimezone(VIETNAM).date()
     issued = _date(form.date, "date") or write_date(today)
@@ -319,7 +329,7 @@ def _business(form: Form) -> Business:
     )
 
 
-def _status(form: Form, now: datetime) -> StatusEnvelope:
+def _status(form: Form, sender: Organization, now: datetime) -> StatusEnvelope:
     written = _need(form, "status_code").zfill(2)
     if written == "14":
         raise EnvelopeError("status.code-14", expected="15 | 16", got=written)
@@ -333,7 +343,7 @@ def _status(form: Form, now: datetime) -> StatusEnvelope:
     if len(form.about) > 1:
         raise _invalid("form.value", key="about", got=len(form.about), expected=1)
     return StatusEnvelope(
-        sender=_office(form.sender),
+        sender=sender,
         response_for=_about(form.about[0]),
         status_code=code,
         description=form.description or form.reason,
@@ -358,8 +368,9 @@ def _about(written: AboutForm) -> ResponseFor:
     )
 
 
-def _staff(form: Form) -> StaffInfo | None:
-    return None if form.staff is None else StaffInfo(**msgspec.structs.asdict(form.staff))
+def _staff(form: Form) -> StaffInfo:
+    """Return the official, who may be empty; existing receivers require the element."""
+    return StaffInfo(**msgspec.structs.asdict(form.staff or StaffForm()))
 
 
 def _date(text: str | None, key: str) -> WrittenDate | None:

@@ -10,6 +10,7 @@ from axis.commands.output import rows_option, say, show_refusal, show_rows
 from axis.commands.renamed import Renamed
 from axis.commands.session import Session
 from axis.commands.signing_key import key_options, open_signer, password_of
+from axis.formats.bounded import read_package
 
 _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
@@ -68,7 +69,7 @@ def mend(
     directory = known_directory(settings)
     if directory is None:
         say("no directory here: codes of offices are not checked")
-    body = file.read_bytes()
+    body = read_package(file, settings.limits.package_bytes)
     mended = mend_package(body, directory, settings, now=datetime.now(UTC), reason=reason)
     rows = [
         {

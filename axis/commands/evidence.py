@@ -9,6 +9,7 @@ import click
 from axis.commands.output import json_option, say, show_line, show_object, tell, vietnam_time
 from axis.commands.renamed import Renamed
 from axis.commands.session import Session
+from axis.formats.bounded import read_file
 
 
 @click.command
@@ -68,17 +69,17 @@ def verify(
       axis evidence verify 7816.asice --key axis.vkey --seal 3f9a…
       axis evidence verify 7816.asice --key axis.vkey --tsa-roots tsa.pem --json
     """
-    from cryptography import x509
-
     from axis.commands.logs import read_keys
+    from axis.services.evidence.container import load_container
     from axis.services.evidence.verify import verify_evidence
+    from axis.trust.certificates import read_all
 
     evidence = verify_evidence(
-        file.read_bytes(),
+        load_container(file),
         read_keys(key),
         witnesses=[witness_key for name in witnesses for witness_key in read_keys(name)],
         seal_sha256=seal,
-        tsa_roots=x509.load_pem_x509_certificates(tsa_roots.read_bytes()) if tsa_roots else (),
+        tsa_roots=read_all(read_file(tsa_roots), source=str(tsa_roots)) if tsa_roots else (),
     )
     row = {
         "good": True,

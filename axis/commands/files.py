@@ -20,6 +20,7 @@ _CAUSES: Final = {
     errno.EPERM: "file.no-right",
     errno.EROFS: "file.no-right",
     errno.ENOSPC: "file.no-room",
+    errno.EDQUOT: "file.no-room",
 }
 
 
@@ -28,13 +29,15 @@ def refusal_of(error: OSError, words: Sequence[str]) -> AxisError | None:
 
     Args:
         error: of the system.
-        words: of the call; a failure with any other file is a bug.
+        words: of the call; a failure with any other file is a bug, unless the disk is full.
     """
     file = str(error.filename or "")
     named = [word.partition("=")[2] or word for word in words]
-    if not any(word and file.startswith(word) for word in named):
-        return None
     reason, exact = error.strerror or "–", _CAUSES.get(error.errno or 0)
+    if exact == "file.no-room":  # a failed write does not name its file
+        exact = exact if file else "file.disk-full"
+    elif not any(word and file.startswith(word) for word in named):
+        return None
     return AxisError("file.unreadable", file=file, reason=reason, problem=exact)
 
 

@@ -21,6 +21,7 @@ from axis.commands.output import json_option, say, show_object
 from axis.commands.renamed import Renamed
 from axis.commands.session import Session
 from axis.errors import AxisError
+from axis.formats.bounded import read_file
 
 
 @click.command
@@ -173,8 +174,8 @@ def consistency(
     from axis.services.ledger.watching import compare_checkpoints
 
     source, vkey, newest, checkpoint = open_log(context.obj, log, tiles, key)
-    kept = old.read_text(encoding="utf-8")
-    note = other.read_text(encoding="utf-8") if other else newest
+    kept = _read_note(old)
+    note = _read_note(other) if other else newest
     compared = compare_checkpoints(source, vkey, kept, note, size=checkpoint.size)
     if compared.split is not None:
         contradiction = compared.split.encode()
@@ -190,3 +191,8 @@ def consistency(
         "path": [base64.b64encode(value).decode() for value in compared.path],
     }
     show_fields(row, as_json=as_json)
+
+
+def _read_note(path: Path) -> str:
+    """Return the text of a signed note with the line ends that were signed."""
+    return read_file(path).decode("utf-8-sig", "replace").replace("\r\n", "\n")

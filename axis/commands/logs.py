@@ -66,22 +66,28 @@ def own_key(session: Session, log: int) -> VerifierKey:
 
 def read_key(key: str) -> VerifierKey:
     """Return a verifier key from its text or from the file that holds it."""
-    from axis.formats.decoding import read_text
     from axis.ledger.note import parse_verifier_key
 
-    path = Path(key)
-    return parse_verifier_key(read_text(path) if path.is_file() else key)
+    return parse_verifier_key(_read_key_text(key))
 
 
 def read_keys(keys: str) -> list[VerifierKey]:
     """Return verifier keys: the given text as one key, or one from each line of a file."""
-    from axis.formats.decoding import read_text
     from axis.ledger.note import parse_verifier_key
 
-    path = Path(keys)
-    text = read_text(path) if path.is_file() else keys
+    text = _read_key_text(keys)
     lines = [line for line in text.splitlines() if line.strip() and not line.startswith("#")]
-    return [parse_verifier_key(line) for line in lines]
+    return [parse_verifier_key(line) for line in lines or [keys]]
+
+
+def _read_key_text(key: str) -> str:
+    """Return the text of the file that ``key`` names, or else ``key`` itself."""
+    from axis.formats.decoding import read_text
+
+    try:
+        return read_text(Path(key)) if Path(key).is_file() else key
+    except ValueError:
+        return key  # the file has no text, so the error names it
 
 
 def show_fields(row: dict[str, object], *, as_json: bool) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import asdict
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -136,10 +136,11 @@ def _import_vn2025(
     session: Session, folder: Path, now: datetime, *, dry_run: bool, by: str, as_json: bool
 ) -> None:
     from axis.directory.vn2025 import COLUMNS
+    from axis.formats.reading import load_list
     from axis.services.offices.changing import import_vn2025
     from axis.services.offices.reading import list_offices
 
-    contents = {n: (folder / n).read_bytes() for n in COLUMNS if (folder / n).is_file()}
+    contents = {n: load_list(folder / n) for n in COLUMNS if (folder / n).is_file()}
     with (
         showing_problems(session, as_json=as_json),
         progress_bar(translate("import")) as progress,
@@ -284,8 +285,16 @@ def instant_of(text: str | None) -> datetime:
         return datetime.now(UTC)
     try:
         return parse_moment(read_instant(text))
-    except ValueError as error:
+    except (ValueError, OverflowError) as error:
         raise click.BadParameter(no_day(text)) from error
+
+
+def parse_until(text: str | None) -> datetime:
+    """Return the first instant after a range that ends with a day or at a time; default: now."""
+    from axis.formats.days import add_clamped, is_whole_day
+
+    at = instant_of(text)
+    return add_clamped(at, timedelta(days=1)) if text and is_whole_day(text) else at
 
 
 def _row(placed: PlacedOffice) -> dict[str, Any]:

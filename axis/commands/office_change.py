@@ -271,7 +271,7 @@ def _record(
             **rest,
         )
     except ValueError as error:
-        raise click.BadParameter(str(error)) from error
+        raise click.BadParameter(f"{error}: expected NAME=CODE") from error
     with showing_problems(session, as_json=as_json):
         planned, version = reorganise(
             session.engine, act, by=recorded_by, now=datetime.now(UTC), dry_run=dry_run

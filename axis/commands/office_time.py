@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import sys
+from datetime import datetime, timedelta
 from typing import Any
 
 import click
 
 from axis.commands.language import translate
-from axis.commands.office import at_option, instant_of, open_directory, span_of
+from axis.commands.office import at_option, instant_of, open_directory, parse_until, span_of
 from axis.commands.output import (
     instant,
     rows_option,
@@ -192,7 +193,7 @@ def diff(session: Session, from_text: str, to_text: str | None, as_json: bool) -
             "after": difference.after,
             "office_id": difference.office_id,
         }
-        for difference in differences(directory, instant_of(from_text), instant_of(to_text))
+        for difference in differences(directory, instant_of(from_text), _parse_last(to_text))
     )
     show_rows(rows, as_json=as_json, columns=("code", "what", "before", "after"))
 
@@ -215,3 +216,8 @@ def _span(fact: Any) -> dict[str, str | None]:
         return span_of(fact)
     effective = moment(fact.effective) if hasattr(fact, "effective") else None
     return {"valid_from": instant(effective) if effective else None, "valid_to": None}
+
+
+def _parse_last(text: str | None) -> datetime:
+    """Return the last instant of a day, or the instant that the text names."""
+    return max(instant_of(text), parse_until(text) - timedelta(microseconds=1))

@@ -9,7 +9,7 @@ import click
 
 from axis.commands.language import translate
 from axis.commands.logs import show_fields
-from axis.commands.office import at_option, instant_of
+from axis.commands.office import at_option, instant_of, parse_until
 from axis.commands.output import (
     instant,
     json_option,
@@ -81,7 +81,7 @@ def check(
 @click.command
 @click.argument("system_id")
 @click.argument("policy", type=_SIGNING)
-@click.option("--until", metavar="DAY", help="The leave ends then; needed for a legacy policy.")
+@click.option("--until", metavar="DAY", help="Last day of a legacy policy, which requires it.")
 @click.option("--why", help="The reason; needed for a legacy policy.")
 @reason_option
 @json_option
@@ -112,7 +112,7 @@ def signing(
     kept = reason or why or ""
     if chosen is not SignaturePolicy.STRICT and not (until and kept):
         raise click.UsageError("a legacy policy needs --until and --why")
-    end = instant_of(until) if until else now
+    end = parse_until(until) if until else now
     set_signature_policy(session.engine, system_id, chosen, until=end, reason=kept, now=now)
     if as_json:
         show_object({"system_id": system_id, "policy": policy, "until": instant(end)})

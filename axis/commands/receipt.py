@@ -20,6 +20,7 @@ from axis.commands.output import (
 from axis.commands.renamed import Renamed
 from axis.commands.session import Session
 from axis.errors import AxisError
+from axis.formats.bounded import read_file, read_package
 
 
 @click.command
@@ -114,10 +115,11 @@ def verify(
 
     log_key = read_keys(key)[0]
     others = [witness_key for name in witnesses for witness_key in read_keys(name)]
+    package = None if body is None else read_package(body)
     verified: dict[Path, VerifiedReceipt | AxisError] = {}
     for file in files:
         try:
-            verified[file] = receipt = verify_receipt(file.read_bytes(), log_key, others)
+            verified[file] = receipt = verify_receipt(read_file(file), log_key, others)
             if len(receipt.signed.cosigners) < need:
                 raise AxisError(
                     "ledger.cosigners-missing", expected=need, got=len(receipt.signed.cosigners)
@@ -130,8 +132,8 @@ def verify(
         try:
             if isinstance(result, AxisError):
                 raise result
-            if body is not None:
-                verify_about(result, body.read_bytes(), together)
+            if package is not None:
+                verify_about(result, package, together)
         except AxisError as error:
             failed = True
             if as_json:

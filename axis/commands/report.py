@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.office import instant_of
+from axis.commands.office import instant_of, parse_until
 from axis.commands.output import instant, rows_option, show_rows
 from axis.commands.renamed import Renamed
 from axis.commands.session import Session
@@ -27,7 +27,7 @@ _COLUMNS = ("system_id", "weak", "packages", "last_at", "policy", "leave_until")
     metavar="DAY",
     help="From this day or instant; default: 30 days ago.",
 )
-@click.option("--until", metavar="DAY", help="To this day or instant; default: now.")
+@click.option("--until", metavar="DAY", help="Last day, or end as an instant; default: now.")
 @rows_option
 @click.pass_obj
 def weak_signatures(session: Session, since: str | None, until: str | None, as_json: bool) -> None:
@@ -42,7 +42,7 @@ def weak_signatures(session: Session, since: str | None, until: str | None, as_j
     """
     from axis.services.reports.signatures import weak_signatures as count
 
-    end = instant_of(until)
+    end = parse_until(until)
     start: datetime = instant_of(since) if since else end - timedelta(days=30)
     rows: list[dict[str, object]] = [
         {

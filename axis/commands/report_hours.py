@@ -7,7 +7,7 @@ from datetime import timedelta
 import click
 
 from axis.commands.choosing import known_type
-from axis.commands.office import instant_of
+from axis.commands.office import instant_of, parse_until
 from axis.commands.output import rows_option, show_rows
 from axis.commands.renamed import Renamed
 from axis.commands.session import Session
@@ -22,7 +22,7 @@ from axis.commands.session import Session
     metavar="DAY",
     help="From this day or instant; default: an hour before.",
 )
-@click.option("--until", metavar="DAY", help="To this day or instant; default: now.")
+@click.option("--until", metavar="DAY", help="Last day, or end as an instant; default: now.")
 @click.option("--by", type=click.Choice(["office", "level"]), default="office", help="Each row is.")
 @click.option("--type", "kind", metavar="TYPE", callback=known_type, help="One message type only.")
 @click.option("--office", "code", metavar="CODE", help="One office only.")
@@ -44,13 +44,13 @@ def hours(
     \b
     Examples:
       axis report hours --by level --csv
-      axis report hours --from 2026-11-20 --until 2026-11-21 --type dossier --json
+      axis report hours --from 2026-11-20 --until 2026-11-20 --type dossier --json
     """
     from dataclasses import asdict
 
     from axis.services.figures.feed import COLUMNS, By, statistics, whole_hours
 
-    end = instant_of(until)
+    end = parse_until(until)
     begin, end = whole_hours(instant_of(since) if since else end - timedelta(hours=1), end)
     hours = statistics(
         session.engine, None, since=begin, until=end, by=By(by), kind=kind, code=code

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -14,6 +15,7 @@ from axis.commands.files import refusal_of
 from axis.commands.output import json_option, say, show_object, show_refusal, tell
 from axis.commands.session import Session
 from axis.errors import AxisError, Fault
+from axis.formats.bounded import read_package
 
 if TYPE_CHECKING:
     from axis.delivery.values import Package
@@ -75,21 +77,30 @@ def send(
     settings = session.settings
     senders: dict[Path, str] = {}
     unsent: dict[Path, Refusal] = {}
+    limit = settings.limits.package_bytes
+    piped: dict[Path, bytes] = {}
+
+    def read(file: Path) -> bytes:
+        return piped[file] if file in piped else _read_package(file, limit)
+
     for file in files:
         try:
-            senders[file] = _system_of(session, file, system_id)
+            body = read(file)
+            if not file.is_file():  # a pipe can be read only once
+                piped[file] = body
+            senders[file] = system_id or _find_system(session, body)
         except AxisError as error:
             if error.fault is not Fault.INPUT:
                 raise
             unsent[file] = error.refusal
     if attachments:
         for sender in dict.fromkeys(senders.values()):
-            _store_attachments(session, attachments, system_id=sender, packages=list(senders))
+            _store_attachments(session, attachments, system_id=sender, packages=map(read, senders))
     answers = (
         send_packages(
             session.engine,
             settings,
-            [(sender, _pieces(file)) for file, sender in senders.items()],
+            [(sender, _yield_package(read, file)) for file, sender in senders.items()],
             timeout_s=timeout_s,
             clock=lambda: datetime.now(UTC),
         )
@@ -103,9 +114,7 @@ def send(
             worst = 3
         elif not package.accepted:
             worst = max(worst, 1)
-            faults = all_errors(
-                package, file.read_bytes, package_bytes=settings.limits.package_bytes
-            )
+            faults = all_errors(package, partial(read, file), package_bytes=limit)
         if as_json:
             _show_json(file, ticket, package, faults)
         else:
@@ -194,7 +203,7 @@ def _facts(refusal: Refusal | None) -> dict[str, object]:
 
 
 def _store_attachments(
-    session: Session, files: Sequence[Path], *, system_id: str, packages: Sequence[Path]
+    session: Session, files: Sequence[Path], *, system_id: str, packages: Iterable[bytes]
 ) -> None:
     """Store files as attachments of a system, with a progress bar on a terminal.
 
@@ -208,8 +217,7 @@ def _store_attachments(
     from axis.services.attachments import store_part
     from axis.services.opening import open_bodies
 
-    signed = [package.read_bytes() for package in packages]
-    also = [name for name, uri in _OTHERS.items() if any(uri in package for package in signed)]
+    also = sorted({name for body in packages for name, uri in _OTHERS.items() if uri in body})
     bodies = open_bodies(session.settings)
     for file in files:
         size = file.stat().st_size
@@ -235,22 +243,31 @@ def _store_attachments(
         )
 
 
-async def _pieces(
-    file: Path, progress: Callable[[int], None] = lambda size: None
-) -> AsyncIterator[bytes]:
+async def _yield_package(read: Callable[[Path], bytes], file: Path) -> AsyncIterator[bytes]:
+    yield read(file)  # only when its turn comes, so that not all packages are in memory
+
+
+async def _pieces(file: Path, progress: Callable[[int], None]) -> AsyncIterator[bytes]:
     with file.open("rb") as opened:
         while piece := opened.read(_PIECE):
             yield piece
             progress(len(piece))
 
 
-def _system_of(session: Session, file: Path, system_id: str | None) -> str:
-    """Return the system that sends a file: the named one, or that of the office in ``From``.
+def _read_package(file: Path, limit: int) -> bytes:
+    try:
+        return read_package(file, limit)
+    except OSError as error:
+        raise refusal_of(error, [str(file)]) or error from error
+
+
+def _find_system(session: Session, body: bytes) -> str:
+    """Return the system that acts for the office in ``From``.
 
     The relay checks it again.
 
     Raises:
-        AxisError: the file or its sender cannot be read, or no system acts for that office.
+        AxisError: the package or its sender cannot be read, or no system acts for that office.
     """
     from datetime import UTC, datetime
 
@@ -260,15 +277,7 @@ def _system_of(session: Session, file: Path, system_id: str | None) -> str:
     from axis.envelope.tree import parse_tree
     from axis.services.intake.sending import system_of_sender
 
-    limit = session.settings.limits.package_bytes
-    try:
-        with file.open("rb") as opened:
-            if system_id is not None:
-                return system_id
-            body = opened.read(limit + 1)  # one more, so that the limit is seen to be passed
-    except OSError as error:
-        raise refusal_of(error, [str(file)]) or error from error
-    prescan(body, Limits(package_bytes=limit))
+    prescan(body, Limits(package_bytes=session.settings.limits.package_bytes))
     tree = parse_tree(body)
     validate(tree)
     return system_of_sender(session.engine, read(tree).sender.organ_id, now=datetime.now(UTC))

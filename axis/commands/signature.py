@@ -16,6 +16,7 @@ from axis.commands.renamed import Renamed
 from axis.commands.session import Session
 from axis.commands.signing_key import key_options, open_signer, password_of
 from axis.errors import AxisError
+from axis.formats.bounded import read_file, read_package
 
 if TYPE_CHECKING:
     from axis.trust.certificates import Certificate
@@ -91,7 +92,7 @@ def sign(
     if (apart or attachments) and shape != "manifest":
         raise click.UsageError("only with --shape manifest can attachments travel apart")
     signer = open_signer(key, cert, password_of(password, password_file), pss=pss)
-    package = file.read_bytes()
+    package = read_package(file)
     digests: dict[str, bytes] = {}
     if apart or attachments:
         package, digests = _take_apart(package, attachments, parts if apart else None, apart)
@@ -185,29 +186,29 @@ def verify(
     """
     from axis.envelope.limits import Limits
     from axis.trust.certificates import read_one
-    from axis.trust.examine.explain import Outcome, explain
+    from axis.trust.examine.explain import Outcome, explain, report_oversized
     from axis.trust.material import Material
 
     at = instant_of(at_text)
     pinned: Certificate | AxisError | None = None
     if pin is not None:
         try:
-            pinned = read_one(pin.read_bytes(), source=str(pin))
+            pinned = read_one(read_file(pin), source=str(pin))
         except AxisError as error:
             pinned = error  # each file still gets its report
     material = Material(source="--pin") if pin else _material(session, trust)
     limits = Limits(package_bytes=session.settings.limits.package_bytes)
     verdicts = set()
     for file in files:
-        body = file.read_bytes()
-        report = explain(
-            body,
-            at=at,
-            limits=limits,
-            material=material,
-            pinned=pinned,
-            apart=_digests(body, attachments),
-        )
+        try:
+            body = read_package(file, limits.package_bytes)
+        except AxisError as error:
+            report = report_oversized(error)
+        else:
+            apart = _digests(body, attachments)
+            report = explain(
+                body, at=at, limits=limits, material=material, pinned=pinned, apart=apart
+            )
         verdicts.add(report.verdict)
         if as_json:
             show_object(_as_json(file, report, at))

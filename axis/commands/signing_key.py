@@ -11,6 +11,7 @@ import click
 
 from axis.commands.language import translate
 from axis.commands.renamed import Renamed
+from axis.formats.bounded import read_file
 
 if TYPE_CHECKING:
     from axis.trust.sign import Signer
@@ -100,7 +101,7 @@ def open_signer(
     if source is None:
         told = translate("the certificate of this key is missing: give --certificate")
         raise click.UsageError(told)
-    certificate = read_one(source.read_bytes(), source=str(source), password=password)
+    certificate = read_one(read_file(source), source=str(source), password=password)
     if isinstance(key, Path):
         return signer_of(load_key(key, password=password), certificate, pss=pss)
     if pss:

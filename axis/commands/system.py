@@ -140,6 +140,14 @@ def assign(
         now=datetime.now(UTC),
     )
     _show_change(planned, version, as_json=as_json)
+    if not as_json:
+        say("offices assigned: {count}", count=planned.facts["offices"])
+    for code in planned.childless:
+        say(
+            "no office is recorded below {code}; name the offices by their codes, "
+            "or set their parent with: axis office move",
+            code=code,
+        )
 
 
 def _show_change(planned: SystemPlan, version: int, *, as_json: bool) -> None:

@@ -11,6 +11,7 @@ import click
 
 from axis.commands.output import instant, json_option, say, show_object
 from axis.commands.session import Session
+from axis.formats.bounded import read_package
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -37,6 +38,7 @@ def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json:
       axis type test dossier/1 submission.xml --json
     """
     from axis.commands.logs import progress_bar
+    from axis.envelope.limits import DEFAULT
     from axis.envelope.types.check import diagnose, read_payload
     from axis.envelope.types.folder import files_of
     from axis.errors import AxisError
@@ -64,12 +66,13 @@ def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json:
     bad = False
     for path in payloads:
         try:
-            message = read_payload(type_rules, path.read_bytes())
+            payload = read_package(path, DEFAULT.package_bytes)
+            message = read_payload(type_rules, payload)
         except AxisError as error:
             bad = True
             show_problems([error.refusal], session.lang, as_json=as_json)
             continue
-        faults = diagnose(type_rules, path.read_bytes())
+        faults = diagnose(type_rules, payload)
         bad = bad or bool(faults)
         show_object(
             {

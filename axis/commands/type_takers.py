@@ -11,6 +11,7 @@ import click
 from axis.commands.output import json_option, say, show_object, tell
 from axis.commands.renamed import Renamed
 from axis.commands.session import Session
+from axis.formats.bounded import LARGEST_PACKAGE_BYTES, read_files
 
 if TYPE_CHECKING:
     from axis.envelope.types.compose import File
@@ -94,20 +95,22 @@ def frame(payload: Path, type_id: str, paths: tuple[Path, ...], out: Path | None
     name, slash, version = type_id.partition("/")
     if not slash:
         raise click.BadParameter(f"{type_id}: expected TYPE/VERSION, such as dossier/1")
-    package = frame_around(payload.read_bytes(), name, version, [_file(path) for path in paths])
+    content, *attached = read_files([payload, *paths], LARGEST_PACKAGE_BYTES)
+    files = [_file(path, data) for path, data in zip(paths, attached, strict=True)]
+    package = frame_around(content, name, version, files)
     if out is None:
         sys.stdout.buffer.write(package)
     else:
         out.write_bytes(package)
 
 
-def _file(path: Path) -> File:
+def _file(path: Path, data: bytes) -> File:
     import mimetypes
 
     from axis.envelope.types.compose import File
 
     kind = mimetypes.guess_type(path.name)[0] or "application/octet-stream"
-    return File(content_id=path.stem, name=path.name, content_type=kind, data=path.read_bytes())
+    return File(content_id=path.stem, name=path.name, content_type=kind, data=data)
 
 
 def _record(

@@ -121,6 +121,7 @@ class _Planner:
         """Return the facts of all new offices, and the number of lines without a change."""
         facts: list[Fact] = []
         has_parents = any(row.parent_code for row in self.rows)
+        orphans: list[OfficeRow] = []
         unchanged = 0
         self._refuse_cycles()
         for row in self.rows:
@@ -129,11 +130,16 @@ class _Planner:
             if known is None:
                 facts += _facts_of(row, parent_id)
                 self._refuse_taken(row)
-                if has_parents and not row.parent_code and row.level in _BELOW:
-                    self._remark(row, "parent_code", "directory.no-parent", name=row.name)
+                if not row.parent_code and row.level in _BELOW:
+                    orphans.append(row)
             else:
                 unchanged += 1
                 self._compare(row, known, parent_id)
+        if has_parents:
+            for row in orphans:
+                self._remark(row, "parent_code", "directory.no-parent", name=row.name)
+        elif orphans:
+            self.remarks.append(AxisError("directory.no-parents", count=len(orphans)).refusal)
         return facts, unchanged
 
     def _known(self, row: OfficeRow) -> Record | None:

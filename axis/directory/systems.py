@@ -36,6 +36,7 @@ class SystemPlan:
 
     change: Change
     facts: Mapping[str, Any]
+    childless: tuple[str, ...] = ()  #: named codes under which ``below`` found no office
 
     def summary(self) -> Mapping[str, Any]:
         """Return the summary that is stored with the change."""
@@ -116,11 +117,14 @@ def plan_assign(
     """
     _known(directory, system_id)
     records: dict[str, Record] = {}
+    childless = []
     for code in codes:
         record = _record(directory, code, micros(now) if start is None else start, now)
         records[record.office_id] = record
         if below:
             _descend(directory, record.office_id, now, records)
+            if not any(directory.children(record.office_id, now)):
+                childless.append(code)
     added: list[Fact] = []
     retired: list[Fact] = []
     for record in records.values():
@@ -148,7 +152,8 @@ def plan_assign(
                 added.append(ended)
         added.append(ActingFact(record.office_id, system_id, since, FOREVER))
     facts = {"system_id": system_id, "offices": len(records)}
-    return SystemPlan(change=Change(added=tuple(added), retired=tuple(retired)), facts=facts)
+    change = Change(added=tuple(added), retired=tuple(retired))
+    return SystemPlan(change=change, facts=facts, childless=tuple(childless))
 
 
 def _known(directory: Directory, system_id: str) -> System:

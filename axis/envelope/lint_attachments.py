@@ -7,14 +7,14 @@ from collections.abc import Iterator
 from typing import Final
 
 from axis.envelope.elements import Q, text_of
+from axis.envelope.executables import HEAD_BYTES
 from axis.envelope.package import ParsedPackage
 from axis.envelope.reader import attachment_bytes, normal_content_id
 from axis.envelope.remarks import INVISIBLE, Remark, remark
 from axis.envelope.screening import screen_package
+from axis.envelope.unzip import is_wrapped
 from axis.envelope.values import DocumentEnvelope
 
-#: File formats that are based on ZIP.
-_ZIP_NAMES: Final = (".zip", ".docx", ".xlsx", ".pptx", ".odt", ".ods", ".odp", ".jar", ".epub")
 _PDF: Final = (b"%PDF", "application/pdf")
 
 
@@ -63,12 +63,13 @@ def _inside(package: ParsedPackage, envelope: DocumentEnvelope) -> Iterator[Rema
             yield remark("lint.attachment-executable", element, got=name)
         if attachment.size_bytes == 0:
             yield remark("lint.attachment-empty", element, got=name)
-        if attachment.is_zip and not name.lower().endswith(_ZIP_NAMES):
+        head = next(attachment_bytes(package.tree, content_id), b"")[:HEAD_BYTES]
+        if is_wrapped(head, name):
             yield remark("lint.attachment-zipped", element, got=name)
         if text_of(element.find(Q + "ContentId")) != written.get(content_id):
             yield remark("lint.content-id-mixed", element, got=content_id)
-        head = next(attachment_bytes(package.tree, content_id), b"")[:4]
-        detected = "application/zip" if attachment.is_zip else _PDF[1] if head == _PDF[0] else None
+        is_pdf = head.startswith(_PDF[0])
+        detected = "application/zip" if attachment.is_zip else _PDF[1] if is_pdf else None
         declared = attachment.content_type
         if declared is not None and _contradict(declared, detected):
             yield remark("lint.content-type", element, got=declared, expected=detected or "–")

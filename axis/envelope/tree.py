@@ -94,5 +94,8 @@ def _explain(body: bytes, line: int | None) -> Exception:
     if refusal is not None:
         return refusal
     return EnvelopeError(
-        "envelope.not-well-formed", place=Place(line=line), expected="XML 1.0", got="libxml2"
+        "envelope.not-well-formed",
+        place=Place(line=line),
+        expected="XML 1.0",
+        got=f"line {line or 1}",
     )

@@ -8,11 +8,13 @@ result, entries must not share bytes, and nested archives are opened only to a l
 
 from __future__ import annotations
 
+import re
 import struct
 import zipfile
 import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from pathlib import PurePosixPath
 from typing import IO, Final, NoReturn
 
 from axis.envelope.errors import EnvelopeError
@@ -25,8 +27,10 @@ _METHODS: Final = frozenset({zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED})
 #: Endings of formats that are ZIP files themselves.
 _ARCHIVES: Final = (
     *(".zip", ".jar", ".apk", ".epub", ".asice", ".odt", ".ods", ".odp"),
-    *(".docx", ".xlsx", ".pptx", ".docm", ".xlsm", ".pptm"),
+    *(".docx", ".xlsx", ".pptx", ".docm", ".xlsm", ".pptm", ".kmz"),
 )
+#: The name of the entry in the SDK's wrapper, without its ending.
+_UUID: Final = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 #: Exceptions that the library raises for broken archives.
 _BROKEN: Final = (
     *(zipfile.BadZipFile, zlib.error, struct.error, EOFError, OSError),
@@ -103,8 +107,8 @@ class Archive:
             self._archive = zipfile.ZipFile(file)
             infos = [info for info in self._archive.infolist() if not info.filename.endswith("/")]
             self._check(infos)
-        except _BROKEN as error:
-            _refuse("form", "ZIP", str(error)[:80])
+        except _BROKEN:
+            _refuse("form", "ZIP", "a damaged archive")
         self.entries: tuple[Entry, ...] = tuple(
             Entry(
                 name=file_name(info.filename.rpartition("/")[2], number),
@@ -173,16 +177,33 @@ class Archive:
                     if self._left < 0:
                         _refuse("total_bytes", f"≤ {limits.total_bytes}", "more")
                     yield piece
-        except _BROKEN as error:
-            _refuse("form", "ZIP", str(error)[:80])
+        except _BROKEN:
+            _refuse("form", "ZIP", "a damaged archive")
 
 
 def is_wrapped(head: bytes, name: str | None) -> bool:
-    """Return whether an attachment is a ZIP file although its name says otherwise.
+    """Return whether an attachment is a ZIP wrapper around the file that its name describes.
 
-    Files that are named as archives or Office documents are not unwrapped.
+    Workbooks and other formats that are ZIP files themselves are told from a wrapper by the name
+    of their first entry.
+
+    Args:
+        head: the first 1,024 bytes of the attachment, or all of it.
+        name: the name that the sender gave it.
     """
-    return head.startswith(_MAGIC) and not (name or "").lower().endswith(_ARCHIVES)
+    if not head.startswith(_MAGIC):
+        return False
+    name = (name or "").strip().lower()
+    if not name.endswith(_ARCHIVES):
+        return True
+    if len(head) < _LOCAL.size:
+        return False
+    length = _LOCAL.unpack_from(head)[-2]
+    entry = PurePosixPath(head[_LOCAL.size : _LOCAL.size + length].decode("latin-1").lower())
+    has_ending = entry.suffix != "" and name.endswith(entry.suffix)
+    is_generated = _UUID.fullmatch(entry.stem) is not None
+    # People put any file into a ZIP file of their own, even another ZIP file.
+    return has_ending and is_generated if name.endswith(".zip") else has_ending or is_generated
 
 
 def unwrap(file: IO[bytes], limits: ZipLimits = DEFAULT) -> tuple[Entry, Iterator[bytes]]:

@@ -22,7 +22,6 @@ from axis.envelope.values import (
     DocumentEnvelope,
     Envelope,
     ManifestReference,
-    OtherInfo,
     ResponseForTask,
     StatusEnvelope,
     TraceHeader,
@@ -264,9 +263,7 @@ def _answers(xml: _Lines, envelope: DocumentEnvelope) -> None:
 
 def _other_info(xml: _Lines, envelope: DocumentEnvelope) -> None:
     other = envelope.other_info
-    if other == OtherInfo():
-        return
-    xml.open("OtherInfo")
+    xml.open("OtherInfo")  # optional, but existing receivers read it without checking
     xml.leaves(other, fields.OTHER_INFO)
     xml.texts("Appendixes", "Appendix", other.appendixes)
     xml.close("OtherInfo")

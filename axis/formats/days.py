@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from datetime import date, time, timedelta
+from datetime import date, datetime, time, timedelta
 from typing import Final
 
 _YEAR_FIRST: Final = re.compile(r"(\d{4})[-/.](\d{1,2})[-/.](\d{1,2})")
@@ -87,6 +87,20 @@ def read_instant(text: str) -> str:
     hour, minute, second = (int(part or 0) for part in parts)
     day = read_day(day)
     return f"{day}T{time(hour, minute, second)}+07:00" if _YEAR_FIRST.fullmatch(day) else text
+
+
+def is_whole_day(text: str) -> bool:
+    """Return whether a valid day or instant names a day only, without an hour."""
+    return _YEAR_FIRST.fullmatch(read_instant(text)) is not None
+
+
+def add_clamped(at: datetime, duration: timedelta) -> datetime:
+    """Return a later time, but none that cannot be converted to every time zone.
+
+    Programs write ``9999-12-31`` and ``0001-01-01`` for ranges without an end or a start.
+    """
+    first, last = (datetime(*day, tzinfo=at.tzinfo) for day in ((1, 1, 2), (9999, 12, 30)))
+    return min(max(at, first), last - duration) + duration
 
 
 def _numbered(text: str) -> str:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from axis.formats.bounded import read_file
 from axis.formats.old_fonts import CONVERSIONS, has_foreign_letters, is_unicode
 from axis.formats.syllables import share_of_syllables
 
@@ -67,7 +68,7 @@ def read_text(path: Path) -> str:
         OSError: it cannot be read.
         ValueError: it is no text.
     """
-    return decode(path.read_bytes()).text.strip()
+    return decode(read_file(path)).text.strip()
 
 
 def read_secret(path: Path) -> bytes:
@@ -76,7 +77,7 @@ def read_secret(path: Path) -> bytes:
     Raises:
         OSError: it cannot be read.
     """
-    data = path.read_bytes()
+    data = read_file(path)
     if data.startswith(tuple(mark for mark, _ in _MARKS)):  # Notepad puts one before the text
         with suppress(UndecodableError):
             data = decode(data).text.removeprefix("\ufeff").encode()

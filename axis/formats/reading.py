@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from axis.errors import AxisError, Place, Refusal
+from axis.formats.bounded import read_file
 from axis.formats.days import has_month_first, is_ambiguous, read_day
 from axis.formats.lines import Header, Needed, read_lines, wrong_columns
 from axis.formats.packed import MOST_BYTES
@@ -48,13 +49,11 @@ def load_list(path: Path) -> bytes:
     if path.name.startswith(_OPEN):
         raise AxisError("table.lock-file", file=path.name)
     try:
-        with path.open("rb") as file:
-            data = file.read(MOST_BYTES + 1)
+        return read_file(path, MOST_BYTES)
+    except AxisError as error:
+        raise AxisError("table.too-large", limit=f"{MOST_BYTES >> 20} MB") from error
     except OSError as error:
         raise AxisError("table.not-opened", file=path.name, reason=error.strerror) from error
-    if len(data) > MOST_BYTES:
-        raise AxisError("table.too-large", limit=f"{MOST_BYTES >> 20} MB")
-    return data
 
 
 def read_table(

@@ -21,7 +21,7 @@ from axis.ledger.canonical import encode_canonical
 from axis.ledger.commitments import COMMITMENTS, SALT_SLICES, field_salts
 from axis.ledger.events import Event
 from axis.ledger.merkle import leaf_hash
-from axis.structs import ready
+from axis.structs import describe_json_error, ready
 
 VERSION: Final = 1
 MAX_ENTRY_BYTES: Final = 65_535  #: limit of C2SP tlog-tiles: lengths in a bundle have 16 bits
@@ -210,7 +210,7 @@ def parse_leaf(leaf: bytes) -> Leaf:
     try:
         value = _LEAF.decode(leaf)
     except (msgspec.DecodeError, UnicodeError) as error:
-        raise AxisError("ledger.entry-malformed", reason=str(error)) from error
+        raise AxisError("ledger.entry-malformed", reason=describe_json_error(error)) from error
     if value.v != VERSION:
         raise AxisError("ledger.entry-malformed", reason=f"version {value.v}")
     if encode_canonical(value) != leaf:

@@ -24,6 +24,7 @@ from axis.ledger.commitments import (
     field_salts,
 )
 from axis.ledger.entry import LEAF_FIELDS, VERSION, Leaf, parse_leaf
+from axis.structs import describe_json_error
 
 _ENCODER: Final = msgspec.json.Encoder()
 _OPENING: Final = msgspec.json.Decoder(dict[str, str])
@@ -45,7 +46,9 @@ def open_leaf(leaf: Leaf, salt: bytes, opening: bytes) -> Mapping[str, str]:
     try:
         values = _OPENING.decode(opening)
     except (msgspec.DecodeError, UnicodeError) as error:
-        raise AxisError("ledger.entry-malformed", reason=f"opening: {error}") from error
+        raise AxisError(
+            "ledger.entry-malformed", reason=f"opening: {describe_json_error(error)}"
+        ) from error
     # The fast encoder does not sort keys, so its output is canonical only if the names are in
     # order. ``_shape`` checks the order.
     shape = _shape(tuple(values))

@@ -17,6 +17,7 @@ from cryptography.hazmat.primitives.serialization import (
 )
 
 from axis.errors import AxisError
+from axis.formats.bounded import SMALL_FILE_BYTES, check_size
 from axis.ledger.note import ED25519, NoteSigner
 from axis.trust.modes import others_may_open
 
@@ -33,6 +34,7 @@ def read_key_file(path: Path) -> bytes:
             mode = os.fstat(file.fileno()).st_mode
             if others_may_open(mode):
                 raise AxisError("ledger.key-open", path=str(path), got=f"{stat.S_IMODE(mode):03o}")
+            check_size(path, SMALL_FILE_BYTES)
             return file.read()
     except OSError as error:
         raise AxisError("ledger.key-unreadable", path=str(path), reason=error.strerror) from error
@@ -62,11 +64,14 @@ def replace_private(path: Path, content: bytes) -> None:
     """Write a file atomically, durably and for its owner alone, whoever could read it before."""
     new = path.with_name(f".{path.name}.new")
     new.unlink(missing_ok=True)
-    with os.fdopen(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
-        file.write(content)
-        file.flush()
-        os.fsync(file.fileno())
-    new.replace(path)
+    try:
+        with os.fdopen(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
+            file.write(content)
+            file.flush()
+            os.fsync(file.fileno())
+        new.replace(path)
+    finally:
+        new.unlink(missing_ok=True)
 
 
 def make_salt_key(path: Path) -> None:

@@ -17,6 +17,7 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, pkcs7, pkcs12
 
 from axis.errors import AxisError
+from axis.formats.bounded import read_file
 from axis.trust.algorithms import PublicKey, describe_key, is_strong
 from axis.trust.extensions import read_extensions
 from axis.trust.names import hide_identity_numbers
@@ -180,7 +181,7 @@ def load_certificate(path: Path, *, password: bytes | None = None) -> Certificat
         AxisError: ``certificate.unreadable`` or ``certificate.weak-key``, as for :func:`read_one`.
     """
     try:
-        data = path.read_bytes()
+        data = read_file(path)
     except OSError as error:
         reason = error.strerror or "unreadable"
         raise AxisError("certificate.unreadable", source=str(path), reason=reason) from error

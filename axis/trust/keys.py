@@ -18,6 +18,7 @@ from cryptography.hazmat.primitives.serialization import (
 )
 
 from axis.errors import AxisError
+from axis.formats.bounded import read_file
 from axis.trust.algorithms import describe_key
 from axis.trust.modes import others_may_open
 from axis.trust.pem import name_of, read_armor
@@ -36,7 +37,7 @@ def load_key(path: Path, *, password: bytes | None = None) -> PrivateKey:
         mode = stat.S_IMODE(path.stat().st_mode)
         if others_may_open(mode):
             raise AxisError("key.permissions", path=str(path), mode=f"{mode:04o}")
-        key = _read_key(path.read_bytes(), password)
+        key = _read_key(read_file(path), password)
     except OSError as error:
         raise AxisError(
             "key.unreadable", path=str(path), reason=error.strerror or "unreadable"
@@ -70,7 +71,7 @@ def _read_key(data: bytes, password: bytes | None) -> object:
 
 def _no_key(path: Path, reason: str) -> AxisError:
     """Return the error for a file without a key that can be opened."""
-    kind = name_of(path.read_bytes())
+    kind = name_of(read_file(path))
     if "password" in reason.lower() and "PRIVATE KEY" in (kind or "PRIVATE KEY"):
         exact = "key.password"
     else:
@@ -80,7 +81,7 @@ def _no_key(path: Path, reason: str) -> AxisError:
 
 def has_certificate(path: Path) -> bool:
     """Return whether a file with a key has its certificate too: a P12 file, or a PEM file."""
-    data = path.read_bytes()
+    data = read_file(path)
     return data[:1] == b"\x30" or b"BEGIN CERTIFICATE-" in data
 
 
@@ -93,7 +94,11 @@ def write_key(path: Path, key: PrivateKey) -> None:
     pem = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
     try:
         path.touch(mode=0o600, exist_ok=False)
-        path.write_bytes(pem)
+        try:
+            path.write_bytes(pem)
+        except OSError:
+            path.unlink()  # half a key would block the next attempt
+            raise
     except FileExistsError as error:
         reason = "it exists already and is not overwritten"
         raise AxisError("key.unreadable", path=str(path), reason=reason) from error

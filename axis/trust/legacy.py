@@ -4,7 +4,8 @@ They are accepted only if an administrator has allowed a system to send them unt
 then marked as weak, because SHA-1 no longer proves integrity. The accepted form is as narrow as
 possible: one reference to the whole document, the enveloped transform and at most one
 canonicalization, and one certificate with a strong key. A package whose legacy signature is invalid
-is refused under every policy.
+is refused under every policy. A placeholder, which only has the form of a signature, counts as no
+signature.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ import hmac
 from collections.abc import Mapping
 from typing import Final
 
+from cryptography import x509
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
@@ -44,6 +46,8 @@ _METHODS: Final[Mapping[str, hashes.HashAlgorithm]] = {
 }
 _PARSER: Final = etree.XMLParser(resolve_entities=False, no_network=True, load_dtd=False)
 _DIGESTS: Final[Mapping[str, str]] = {f"{DS}sha1": "sha1", **DIGESTS}
+#: SHA-256 of the signature value in the SDK's example, which systems copy into every package.
+_SAMPLE_VALUE: Final = "84c02a25a4444b7e57b4fb78e4ef2e7681c64030618865204b5dff00fd86430b"
 
 
 def verify_legacy(root: etree._Element) -> VerifiedSignature:
@@ -52,10 +56,12 @@ def verify_legacy(root: etree._Element) -> VerifiedSignature:
     Inclusive C14N is quadratic in namespace declarations, so call this only after the prescan.
 
     Raises:
-        UnsignedError: there is no signature, or only an empty placeholder.
+        UnsignedError: there is no signature, or only a placeholder.
         AxisError: another of the ``signature.…`` or ``certificate.…`` codes.
     """
     signature = _find(root)
+    if is_placeholder(signature):
+        raise UnsignedError
     namespace = etree.QName(signature).namespace or ""
 
     def child(parent: etree._Element, name: str) -> etree._Element:
@@ -110,6 +116,33 @@ def verify_legacy(root: etree._Element) -> VerifiedSignature:
         spki_sha256=certificate.spki_sha256,
         weak=Weakness.SHA1,
     )
+
+
+def is_placeholder(signature: etree._Element) -> bool:
+    """Return whether a ``Signature`` element was filled in without signing anything.
+
+    Such an element has no certificate, or its value is empty, zero or copied from the SDK's
+    example. An XML-DSig element that names a modern algorithm is never a placeholder: it comes from
+    a system that signs, so its defects are reported.
+    """
+    methods = {method.get("Algorithm") for method in signature.iter("{*}SignatureMethod")}
+    if etree.QName(signature).namespace == DS and not methods <= {RSA_SHA1, "", None}:
+        return False
+    if not any(map(_is_certificate, signature.iter("{*}X509Certificate"))):
+        return True
+    try:
+        value = b"".join(map(_bytes, signature.iter("{*}SignatureValue")))
+    except AxisError:
+        return False
+    return not any(value) or hashlib.sha256(value).hexdigest() == _SAMPLE_VALUE
+
+
+def _is_certificate(element: etree._Element) -> bool:
+    try:
+        x509.load_der_x509_certificate(_bytes(element))
+    except (AxisError, ValueError, x509.InvalidVersion):
+        return False
+    return True
 
 
 def unsigned() -> VerifiedSignature:

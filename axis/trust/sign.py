@@ -21,6 +21,7 @@ from lxml import etree
 
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.limits import prescan
+from axis.envelope.tree import parse_tree
 from axis.errors import AxisError, Fact
 from axis.trust import algorithms as alg
 from axis.trust.canonical import canonical, without_signature
@@ -217,12 +218,15 @@ def _parse(unsigned: bytes) -> etree._Element:
     try:
         root = etree.fromstring(unsigned, parser=_PARSER)
     except (etree.XMLSyntaxError, ValueError) as error:
-        facts: dict[str, Fact] = {"reason": str(error)}
+        facts: dict[str, Fact] = {"reason": "it is not well-formed XML"}
+        place = None
         try:
             prescan(unsigned)
+            parse_tree(unsigned)
         except EnvelopeError as found:  # it says what the file is
             facts |= {"problem": found.code, **found.facts}
-        raise AxisError("signature.not-signable", place=None, **facts) from error
+            place = found.place
+        raise AxisError("signature.not-signable", place=place, **facts) from error
     document = root.getroottree()
     if document.docinfo.internalDTD is not None:
         raise AxisError("signature.not-signable", reason="it has a document type")

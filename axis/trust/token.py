@@ -8,9 +8,11 @@ from __future__ import annotations
 import stat
 import threading
 from collections.abc import Callable
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from importlib.util import find_spec
 from pathlib import Path
-from typing import Any, Final, cast
+from typing import Any, ClassVar, Final, cast
 
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_der_public_key
@@ -21,11 +23,14 @@ from axis.trust import algorithms as alg
 from axis.trust.certificates import Certificate
 from axis.trust.errors import TokenUnavailableError
 from axis.trust.modes import others_may_open
+from axis.trust.pin_guard import PinGuard
 from axis.trust.sign import Signer
 
 _ED25519_SPKI: Final = bytes.fromhex("302a300506032b6570032100")
 _ED25519_OID: Final = bytes.fromhex("06032b6570")
 _ED25519_NAME: Final = b"\x13\x0cedwards25519"
+#: A session supports one operation at a time, and a library is initialized for the whole process.
+_LOCK: Final = threading.Lock()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,33 +43,160 @@ class TokenKey:
     sign: Callable[[bytes], bytes]
 
 
-def open_token_key(module: Path, *, token: str, label: str, pin_file: Path) -> TokenKey:
-    """Return the private key called ``label`` in a token; the session stays open.
+def open_token_key(
+    module: Path, *, token: str, label: str, pin_file: Path, state_folder: Path | None = None
+) -> TokenKey:
+    """Return the private key called ``label`` in a token.
+
+    If the session is lost, for example because the token was unplugged, the next signature opens a
+    new one. A PIN that the token has rejected is never tried again, and neither is the last attempt
+    before the token locks.
+
+    Args:
+        module: the token's PKCS#11 library.
+        token: the token's label.
+        label: the key's label.
+        pin_file: the file with the PIN, which is read at every login.
+        state_folder: a writable folder for the record of rejected PINs, in case the folder of the
+            PIN file is read-only.
 
     Raises:
         AxisError: ``key.permissions``: others may read the file with the PIN.
         AxisError: ``key.unreadable``: there is no such key, or its kind is not allowed.
         TokenUnavailableError: module, token or PIN cannot be used now, or the extra is missing.
     """
-    try:
-        import pkcs11
-        from pkcs11.exceptions import NoSuchKey, PKCS11Error, UserAlreadyLoggedIn
-    except ImportError as error:
-        raise TokenUnavailableError(reason="pip install python-pkcs11") from error
-    try:
-        slot = pkcs11.lib(str(module)).get_token(token_label=token)
+    if find_spec("pkcs11") is None:
+        raise TokenUnavailableError(reason="pip install python-pkcs11")
+    connection = _TokenConnection(module, token, label, pin_file, state_folder)
+    with _LOCK:
+        key = connection.open()
+    return replace(key, sign=connection.sign)
+
+
+class _TokenConnection:
+    """A session with one key, which is opened again after it was lost."""
+
+    #: How often a library was initialized again, which invalidates the handles of all sessions.
+    _resets: ClassVar[int] = 0
+
+    def __init__(
+        self, module: Path, token: str, label: str, pin_file: Path, state_folder: Path | None
+    ) -> None:
+        self._module = module
+        self._token = token
+        self._label = label
+        self._pin_file = pin_file
+        self._state_folder = state_folder
+        self._public: alg.PublicKey | None = None
+        self._key: TokenKey | None = None
+        self._session: Any = None
+        self._opened_after = 0
+
+    def open(self) -> TokenKey:
+        """Log in and return the key, which must be the same as in earlier sessions."""
+        from pkcs11 import ObjectClass
+        from pkcs11.exceptions import NoSuchKey
+
         try:
-            session = slot.open(user_pin=_pin(pin_file))
-        except UserAlreadyLoggedIn:  # a login applies to the whole process, not to one session
-            session = slot.open()
-        private = session.get_key(object_class=pkcs11.ObjectClass.PRIVATE_KEY, label=label)
-        public = session.get_key(object_class=pkcs11.ObjectClass.PUBLIC_KEY, label=label)
-        return _key(private, public, label)
-    except NoSuchKey as error:
-        raise AxisError("key.unreadable", path=label, reason="the token has no such key") from error
-    except (PKCS11Error, RuntimeError) as error:
-        reason = f"{type(error).__name__} {error}".strip()
-        raise TokenUnavailableError(reason=reason) from error
+            self._session = session = self._log_in(self._find_token())
+            self._opened_after = _TokenConnection._resets
+            private = session.get_key(object_class=ObjectClass.PRIVATE_KEY, label=self._label)
+            public = session.get_key(object_class=ObjectClass.PUBLIC_KEY, label=self._label)
+            key = _key(private, public, self._label)
+            if self._public is not None and key.public != self._public:
+                raise TokenUnavailableError(reason="it has another key now")
+        except (RuntimeError, AxisError) as error:  # the library's errors are RuntimeErrors
+            self._close()
+            if isinstance(error, NoSuchKey):
+                reason = "the token has no such key"
+                raise AxisError("key.unreadable", path=self._label, reason=reason) from error
+            if isinstance(error, RuntimeError):
+                raise _explain_failure(error) from error
+            raise
+        self._key, self._public = key, key.public
+        return key
+
+    def sign(self, data: bytes) -> bytes:
+        """Return a signature, from a new session if the current one fails.
+
+        Raises:
+            TokenUnavailableError: the token cannot be used now.
+        """
+        with _LOCK:
+            if self._key is not None and self._opened_after == _TokenConnection._resets:
+                with suppress(RuntimeError):
+                    return self._key.sign(data)
+            self._close()
+            try:
+                return self.open().sign(data)
+            except RuntimeError as error:
+                raise _explain_failure(error) from error
+            except TokenUnavailableError:
+                raise
+            except AxisError as error:  # the signed data is not at fault, so the caller retries
+                raise TokenUnavailableError(reason=error.refusal.text("en")) from error
+
+    def _find_token(self) -> Any:
+        import pkcs11
+
+        library = pkcs11.lib(str(self._module))
+        try:
+            return library.get_token(token_label=self._token)
+        except pkcs11.PKCS11Error:
+            # Many libraries notice a token that was plugged in only when they are initialized.
+            _TokenConnection._resets += 1
+            library.reinitialize()
+            return library.get_token(token_label=self._token)
+
+    def _log_in(self, token: Any) -> Any:
+        from pkcs11 import TokenFlag, exceptions
+
+        pin = _pin(self._pin_file)
+        guard = PinGuard(self._pin_file, bytes(token.serial), self._state_folder)
+        with guard.lock():
+            flags = token.slot.get_token().flags  # another process may just have used an attempt
+            if flags & TokenFlag.USER_PIN_LOCKED:
+                raise TokenUnavailableError(problem="key.pin-locked", reason="PIN locked")
+            guard.check(pin)
+            has_failed = flags & TokenFlag.USER_PIN_COUNT_LOW
+            if flags & TokenFlag.USER_PIN_FINAL_TRY or (has_failed and not guard.can_record()):
+                raise TokenUnavailableError(problem="key.pin-at-risk", reason="PIN may lock")
+            try:
+                session = token.open(user_pin=pin)
+            except exceptions.UserAlreadyLoggedIn:  # a login applies to the whole process
+                return token.open()
+            except (
+                exceptions.PinIncorrect,
+                exceptions.PinInvalid,
+                exceptions.PinLenRange,
+            ) as error:
+                guard.record_rejection(pin)
+                raise guard.build_error() from error
+            except exceptions.PinLocked as error:
+                raise TokenUnavailableError(
+                    problem="key.pin-locked", reason="PIN locked"
+                ) from error
+            except exceptions.PKCS11Error as error:
+                # Some libraries report a wrong PIN as a general failure, but count the attempt.
+                if not has_failed and token.slot.get_token().flags & TokenFlag.USER_PIN_COUNT_LOW:
+                    guard.record_rejection(pin)
+                    raise guard.build_error() from error
+                raise
+            guard.record_success()
+            return session
+
+    def _close(self) -> None:
+        session, self._session, self._key = self._session, None, None
+        if session is not None and self._opened_after == _TokenConnection._resets:
+            with suppress(RuntimeError):
+                session.close()
+
+
+def _explain_failure(error: RuntimeError) -> TokenUnavailableError:
+    name = type(error).__name__
+    if name in {"NoSuchToken", "TokenNotPresent", "DeviceRemoved"}:
+        return TokenUnavailableError(problem="key.token-absent", reason=name)
+    return TokenUnavailableError(reason=f"{name} {error}".strip())
 
 
 def signer_of_token(key: TokenKey, certificate: Certificate) -> Signer:
@@ -83,19 +215,6 @@ def signer_of_token(key: TokenKey, certificate: Certificate) -> Signer:
 
 def _key(private: Any, public: Any, label: str) -> TokenKey:
     from pkcs11 import Attribute, KeyType, Mechanism
-    from pkcs11.exceptions import PKCS11Error
-
-    lock = threading.Lock()  # a session supports one operation at a time
-
-    def signing(mechanism: Any, prepare: Callable[[bytes], bytes]) -> Callable[[bytes], bytes]:
-        def sign(data: bytes) -> bytes:
-            try:
-                with lock:
-                    return bytes(private.sign(prepare(data), mechanism=mechanism))
-            except PKCS11Error as error:
-                raise TokenUnavailableError(reason=type(error).__name__) from error
-
-        return sign
 
     prepare: Callable[[bytes], bytes] = bytes
     loaded: object = None
@@ -125,7 +244,9 @@ def _key(private: Any, public: Any, label: str) -> TokenKey:
             "key.unreadable", path=label, reason=f"{alg.describe_key(loaded)} is not allowed"
         )
     return TokenKey(
-        public=cast("alg.PublicKey", loaded), algorithm=method, sign=signing(mechanism, prepare)
+        public=cast("alg.PublicKey", loaded),
+        algorithm=method,
+        sign=lambda data: bytes(private.sign(prepare(data), mechanism=mechanism)),
     )
 
 
@@ -153,8 +274,11 @@ def _pin(path: Path) -> str:
         mode = stat.S_IMODE(path.stat().st_mode)
         if others_may_open(mode):
             raise AxisError("key.permissions", path=str(path), mode=f"{mode:04o}")
-        return read_text(path)
+        pin = read_text(path)
     except (OSError, ValueError) as error:
         raise AxisError(
             "key.unreadable", path=str(path), reason=getattr(error, "strerror", "no text")
         ) from error
+    if not pin:  # an editor may be saving it
+        raise TokenUnavailableError(reason=f"the PIN file {path} is empty")
+    return pin

@@ -72,16 +72,17 @@ namespace Axis.Client
             "the package cannot be signed: " + reason,
             "correct what the message names; `axis envelope lint` shows all that is wrong");
 
-        /// <summary>Returns the status package about a document that came.</summary>
+        /// <summary>Returns a status package; existing receivers require its OrganName and StaffInfo.</summary>
         internal static byte[] Status(Delivery about, string code, string description)
         {
             var time = DateTimeOffset.UtcNow.ToOffset(TimeSpan.FromHours(7)) // the time of Vietnam
                 .ToString("yyyy/MM/dd HH:mm:ss", CultureInfo.InvariantCulture);
+            var office = about.Office ?? about.Address;
             return Encoding.UTF8.GetBytes(
                 $"<edXML xmlns=\"{Qcvn}\"><edXMLEnvelope><edXMLHeader><MessageHeader>"
-                + $"<From>{Leaf("OrganId", about.Office ?? about.Address)}</From>"
+                + $"<From>{Leaf("OrganId", office)}{Leaf("OrganName", office)}</From>"
                 + $"<ResponseFor>{Leaf("OrganId", about.From)}{Leaf("Code", about.Sign)}"
-                + $"{Leaf("DocumentId", about.DocumentId)}</ResponseFor>"
+                + $"{Leaf("DocumentId", about.DocumentId)}</ResponseFor><StaffInfo/>"
                 + Leaf("StatusCode", code) + Leaf("Description", description) + Leaf("Timestamp", time)
                 + "</MessageHeader></edXMLHeader></edXMLEnvelope></edXML>");
         }

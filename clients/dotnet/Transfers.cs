@@ -107,8 +107,9 @@ namespace Axis.Client
             headers["Upload-Length"] = size.ToString(CultureInfo.InvariantCulture);
             headers["Upload-Metadata"] = "sha256 " + Convert.ToBase64String(Encoding.ASCII.GetBytes(sha256));
             var begun = await http.SendAsync("POST", "/v1/uploads", token, headers).ConfigureAwait(false);
-            // The axis may know itself by another address than the one we call, so only the path is used.
-            var path = new Uri(new Uri("http://localhost"), begun.Header("Location")).AbsolutePath;
+            // The axis may know itself by another address than the one we call, so only the upload's id is used.
+            var location = begun.Header("Location");
+            var path = "/v1/uploads/" + location.Substring(location.LastIndexOf('/') + 1);
             await memory.KeepAsync(sha256 + ".upload", Encoding.UTF8.GetBytes(path), token).ConfigureAwait(false);
             return path;
         }

@@ -217,8 +217,8 @@ export class AxisClient {
     const metadata = `sha256 ${Buffer.from(digest).toString("base64")}`;
     const headers = { ...TUS, "upload-length": String(size), "upload-metadata": metadata };
     const begun = await this.#http.send("POST", "/v1/uploads", { headers });
-    // The axis may know itself by another address than the one we call, so only the path is used.
-    const path = new URL(begun.headers.get("location"), this.#http.url).pathname;
+    // The axis may know itself by another address than the one we call, so only the upload's id is used.
+    const path = `/v1/uploads/${begun.headers.get("location").split("/").at(-1)}`;
     await this.#memory.keep(`${digest}.upload`, path);
     return path;
   }

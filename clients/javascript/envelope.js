@@ -66,15 +66,16 @@ export const escape = (value) =>
 
 const leaf = (name, value) => (value == null ? "" : `<${name}>${escape(value)}</${name}>`);
 
-/** Returns the status package about a document that came. */
+/** Returns a status package; existing receivers require its OrganName and StaffInfo. */
 export function status(about, code, description) {
   const local = new Date(Date.now() + 7 * 3_600_000).toISOString(); // Vietnamese time, UTC+7
   const time = local.slice(0, 19).replaceAll("-", "/").replace("T", " ");
+  const office = about.office ?? about.address;
   return Buffer.from(
     `<edXML xmlns="${QCVN}"><edXMLEnvelope><edXMLHeader><MessageHeader>` +
-      `<From>${leaf("OrganId", about.office ?? about.address)}</From>` +
+      `<From>${leaf("OrganId", office)}${leaf("OrganName", office)}</From>` +
       `<ResponseFor>${leaf("OrganId", about.from)}${leaf("Code", about.sign)}` +
-      `${leaf("DocumentId", about.documentId)}</ResponseFor>` +
+      `${leaf("DocumentId", about.documentId)}</ResponseFor><StaffInfo/>` +
       `${leaf("StatusCode", code)}${leaf("Description", description)}${leaf("Timestamp", time)}` +
       "</MessageHeader></edXMLHeader></edXMLEnvelope></edXML>",
   );

@@ -24,8 +24,9 @@ export class AxisError extends Error {
 
 export class Http {
   constructor(url, token, { lang, patience }) {
-    this.url = new URL(url);
-    if (this.url.protocol !== "https:" && !HERE.test(this.url.hostname))
+    const address = new URL(url);
+    this.url = address.origin + address.pathname.replace(/\/+$/, "");
+    if (address.protocol !== "https:" && !HERE.test(address.hostname))
       throw new AxisError({
         code: "client.plain-http",
         text: `${url} is not https; the token would be seen on the way`,
@@ -50,7 +51,7 @@ export class Http {
       let trouble;
       try {
         const all = { ...this.headers, ...headers };
-        const answer = await fetch(new URL(path, this.url), { method, headers: all, body, redirect: "manual" });
+        const answer = await fetch(this.url + path, { method, headers: all, body, redirect: "manual" });
         const { ok, status } = answer;
         if (ok && streamed) return answer;
         const text = await answer.text();
@@ -68,7 +69,7 @@ export class Http {
   }
 
   unreachable(cause) {
-    const text = `the axis at ${this.url.origin} does not answer: ${cause.cause?.message || cause.message}`;
+    const text = `the axis at ${this.url} does not answer: ${cause.cause?.message || cause.message}`;
     const hint = "check the network and the address; everything may be sent again";
     return new AxisError({ code: "client.unreachable", text, hint }, 0, cause);
   }

@@ -125,3 +125,26 @@ def test_weakly_signed_packages_are_counted_by_system(axis: Call, tmp_path: Path
         ("legacy-unsigned", 1),
     ]
     assert axis("report", "weak-signatures")[0] == 0
+
+
+def test_a_legacy_policy_includes_its_last_day_in_vietnam(axis: Call) -> None:
+    words = ("policy", "signing", "old-eoffice", "legacy-sha1", "--why", "cũ", "--json", "--until")
+    for until, end in (
+        ("31/12/2030", "2030-12-31T17:00:00.000Z"),
+        ("14h30 31/12/2030", "2030-12-31T07:30:00.000Z"),
+    ):
+        assert json.loads(axis(*words, until)[1])["until"] == end
+    assert axis(*words, "9999-12-31")[0] == axis("policy", "list")[0] == 0
+
+
+def test_a_list_without_parents_and_an_assignment_without_effect_are_reported(
+    axis: Call, tmp_path: Path
+) -> None:
+    rows = "code,name,level\nH90,UBND tỉnh Mẫu,provincial\nH90.01,UBND xã Mẫu,commune\n"
+    (tmp_path / "flat.csv").write_text(rows, encoding="utf-8")
+    code, out, err = axis("office", "import", "flat.csv")
+    assert (code, "directory.no-parents" in out + err) == (0, True)
+    words = ("system", "assign", "old-eoffice", "H90", "--json")
+    code, out, err = axis(*words, "--below")
+    assert (code, json.loads(out)["offices"], "H90" in err) == (0, 1, True)
+    assert axis(*words)[2] == ""

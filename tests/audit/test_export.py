@@ -169,9 +169,9 @@ def test_a_cell_is_never_a_formula(filled: sa.Engine, settings: Settings, tmp_pa
         ({"event": "SubmissionRejection"}, 1),
         ({"document": "7/VPCP-TTĐT"}, 1),
         ({"document": "000.00.00.G22,2026/11/21,7/VPCP-TTĐT"}, 1),
-        ({"begin": date(2026, 11, 21), "end": date(2026, 11, 21)}, 500),
-        ({"begin": date(2026, 11, 22)}, 0),
-        ({"end": date(2026, 11, 20)}, 0),
+        ({"begin": date(2026, 11, 22), "end": date(2026, 11, 22)}, 500),
+        ({"begin": date(2026, 11, 23)}, 0),
+        ({"end": date(2026, 11, 21)}, 0),
         ({"state": "routed"}, 0),
         ({"kind": "document"}, 1),
         ({"kind": "status"}, 0),
@@ -332,3 +332,10 @@ def test_memory_does_not_grow_with_the_log(
             measured = pool.submit(peak, str(sqlite_engine.url), settings, tmp_path / str(stop))
             most.append(measured.result())
     assert most[1] < most[0] * 1.2
+
+
+def test_the_days_of_an_export_are_those_of_vietnam() -> None:
+    day = Choice(begin=date(2026, 11, 22), end=date(2026, 11, 22))
+    times = ("21T16:59:59", "21T17:00:00", "22T16:59:59", "22T17:00:00")
+    rows = [dict.fromkeys(COLUMNS, "") | {"time": f"2026-11-{time}Z"} for time in times]
+    assert [day.wants(row) for row in rows] == [False, True, True, False]

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import re
 import socket
 import threading
 from contextlib import suppress
 from types import TracebackType
 from typing import Self
+
+_REQUEST = re.compile(rb"[A-Z]+ (/\S*) HTTP/1\.1\r\n")
 
 
 class BadLine:
@@ -30,6 +33,7 @@ class BadLine:
         self._dead_after = dead_after
         self.carried = {"up": 0, "down": 0}
         self.cut = 0
+        self.paths: set[str] = set()  #: of the HTTP requests that were seen
         self._sockets: list[socket.socket] = []
         self._listening = socket.create_server(("127.0.0.1", 0))
         self._thread = threading.Thread(target=self._accept, daemon=True)
@@ -70,6 +74,8 @@ class BadLine:
         passed = 0
         with suppress(OSError):
             while piece := source.recv(65536):
+                if request := _REQUEST.match(piece):
+                    self.paths.add(request[1].decode())
                 room = self._limits[way] - passed if self.left > 0 else len(piece)
                 room = 0 if self.cut >= self._dead_after else room
                 target.sendall(piece[: max(room, 0)])

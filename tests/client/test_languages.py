@@ -18,19 +18,31 @@ from typing import ClassVar
 from urllib.parse import urlsplit
 
 import pytest
+from msgspec import structs
 
 from axis.ledger.note import parse_verifier_key
 from axis.ledger.receipt import verify_receipt
 from tests.client.badline import BadLine
-from tests.client.running import Running, write_key_of
+from tests.client.running import Running, running, write_key_of
 from tests.conftest import CHECKOUT
 from tests.ports import REFUSING
+from tests.relay.installation import Installation
 from tests.relay.papers import G22, document, package
 
 A80 = "000.00.00.A80"
 PROGRAMS = Path(__file__).parent / "programs"
 MIB = 1024 * 1024
 QUICK_JAVA = ("java", "-XX:TieredStopAtLevel=1")
+#: The path under which the axis is published; the other tests of the client use none.
+PREFIX = "/truc"
+
+
+@pytest.fixture
+def world(axis: Installation) -> Iterator[Running]:
+    gateway = structs.replace(axis.settings.gateway, url=f"https://truc.example.vn{PREFIX}/")
+    axis.settings = structs.replace(axis.settings, gateway=gateway)
+    with running(axis) as found:
+        yield found
 
 
 class Later(BaseHTTPRequestHandler):
@@ -163,6 +175,7 @@ def journey(world: Running, busy: str, folder: Path, program: Sequence[str], lin
     assert said[-1] == "left 0"
     assert Later.waits == []
     assert line.cut == 1
+    assert {path.partition("/v1/")[0] for path in line.paths} == {PREFIX}
     # The bytes that came are those that were sent, and a large attachment came apart from them.
     inbox = {file.name: file.read_bytes() for file in (files / "inbox").iterdir()}
     with world.client("vpcp") as client:
@@ -171,6 +184,12 @@ def journey(world: Running, busy: str, folder: Path, program: Sequence[str], lin
     assert len(packages) >= 2  # some clients go on with the statuses that come meanwhile
     assert {world.axis.bodies.read(bytes.fromhex(digest)) for digest in sent} >= set(packages)
     assert (files / "attachment.txt").read_bytes() in inbox.values()
+    statuses = [digest for digest, submission in sent.items() if submission.kind == "status"]
+    for digest in statuses:
+        status = world.axis.bodies.read(bytes.fromhex(digest))
+        assert b"OrganName>" in status
+        assert b"StaffInfo" in status
+    assert statuses
     key = parse_verifier_key(world.log_key)
     proofs = [verify_receipt(file.read_bytes(), key) for file in files.glob("*.tlog-proof")]
     assert len(proofs) >= 3
@@ -198,7 +217,7 @@ def test_the_python_client_installs_without_the_axis_and_does_all_that_its_page_
     assert sum(file.stat().st_size for file in packages.rglob("*") if file.is_file()) < 40 * MIB
     shutil.copy(PROGRAMS / "bad_days.py", tmp_path)
     with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
-        write_programs(page, "python", r"`(\w+\.py)`", line.url, tmp_path)
+        write_programs(page, "python", r"`(\w+\.py)`", line.url + PREFIX, tmp_path)
         journey(world, busy, tmp_path, [str(python), "-E", "bad_days.py"], line)
 
 
@@ -210,7 +229,7 @@ def test_the_java_client_does_all_that_its_page_says(
     page = CHECKOUT / "clients/java/README.md"
     prepare(world, tmp_path)
     with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
-        write_programs(page, "java", r"`(\w+\.java)`", line.url, tmp_path)
+        write_programs(page, "java", r"`(\w+\.java)`", line.url + PREFIX, tmp_path)
         also = ["AllCalls.java", PROGRAMS / "BadDays.java"]
         strict = ["--release", "8", "-Xlint:all,-options", "-Werror"]
         run([*command(page, "javac"), *also, *strict], tmp_path)
@@ -225,7 +244,7 @@ def test_the_javascript_client_does_all_that_its_page_says(
     install_javascript(tmp_path)
     shutil.copy(PROGRAMS / "bad-days.mjs", tmp_path / "var")
     with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
-        write_programs(page, "js", r"`(var/[\w-]+\.mjs)`", line.url, tmp_path)
+        write_programs(page, "js", r"`(var/[\w-]+\.mjs)`", line.url + PREFIX, tmp_path)
         journey(world, busy, tmp_path, ["node", "var/bad-days.mjs"], line)
 
 
@@ -237,7 +256,7 @@ def test_the_php_client_does_all_that_its_page_says(
     shutil.copy(PROGRAMS / "bad-days.php", tmp_path)
     with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
         page = CHECKOUT / "clients/php/README.md"
-        write_programs(page, "php", r"`([\w-]+\.php)`", line.url, tmp_path)
+        write_programs(page, "php", r"`([\w-]+\.php)`", line.url + PREFIX, tmp_path)
         journey(world, busy, tmp_path, ["php", "bad-days.php"], line)
 
 
@@ -249,7 +268,7 @@ def test_the_dotnet_client_does_all_that_its_page_says(
     page = CHECKOUT / "clients/dotnet/README.md"
     prepare(world, tmp_path)
     with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
-        write_programs(page, "csharp", r"`(\w+\.cs)`", line.url, tmp_path)
+        write_programs(page, "csharp", r"`(\w+\.cs)`", line.url + PREFIX, tmp_path)
         also = ["AllCalls.cs", PROGRAMS / "BadDays.cs", "-main:BadDays", "-warnaserror"]
         run([*command(page, "mcs"), *also], tmp_path)
         journey(world, busy, tmp_path, ["mono", "var/first.exe"], line)

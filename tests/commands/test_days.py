@@ -9,7 +9,7 @@ import pytest
 
 from axis.commands.choosing import Age
 from axis.commands.days import DAY
-from axis.commands.office import instant_of
+from axis.commands.office import instant_of, parse_until
 
 
 def test_a_day_is_taken_in_every_usual_form() -> None:
@@ -38,3 +38,10 @@ def test_an_hour_without_an_offset_is_vietnams() -> None:
         assert instant_of(text) == at
     with pytest.raises(click.BadParameter):
         instant_of("25h 1/7/2025")
+
+
+def test_a_range_includes_its_last_day_but_ends_at_its_last_instant() -> None:
+    assert parse_until("1/7/2025") == instant_of("2/7/2025")
+    assert parse_until("14h30 1/7/2025") == instant_of("14h30 1/7/2025")
+    assert parse_until("2025-07-01T00:00:00+07:00") == instant_of("1/7/2025")
+    assert (DAY.convert("9999-12-31", None, None) + timedelta(days=1)).year == 9999

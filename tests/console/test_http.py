@@ -34,6 +34,7 @@ from tests.console.world import PHONE, UNCONNECTED, World
 from tests.message_types.test_leagues import KEY, added, said
 from tests.plain import PLAIN
 from tests.relay.papers import H14
+from tests.rest.gateway import gateway_of
 
 
 class Caller:
@@ -553,3 +554,32 @@ def test_the_current_password_is_tried_no_oftener_than_at_the_sign_in(
     text = "một mật khẩu đủ dài"
     operator.post("/account", {"before": "x", "after": text, "again": text})
     assert tried == ["hoa"]
+
+
+async def test_an_axis_under_a_path_keeps_the_prefix_in_every_link(world: World) -> None:
+    async with (
+        gateway_of(world.axis, url="http://truc.example.vn/truc") as gateway,
+        httpx.AsyncClient(base_url=gateway.url, trust_env=False, verify=PLAIN) as http,
+    ):
+        # A proxy may remove the prefix or pass it on.
+        targets = {
+            (await http.get(path)).headers["location"]
+            for path in ("/console/stuck", "/truc/console/stuck")
+        }
+        assert targets == {"/truc/console/signin?next=%2Ftruc%2Fconsole%2Fstuck"}
+        signin = await http.get(targets.pop())
+        token = re.search(r'name="form" value="(\w+)"', signin.text)
+        assert token is not None
+        form = {"form": token[1], "next": "/truc/console/stuck", "code": world.code("hoa")}
+        form |= {"name": "hoa", "password": world.people["hoa"].password}
+        entered = await http.post("/truc/console/signin", data=form)
+        assert entered.headers["location"] == "/truc/console/stuck"
+        assert {cookie.path for cookie in http.cookies.jar} == {"/truc/console"}
+        for path in ("", "stuck", "search?q=7816", "offices", "reports", "account"):
+            page = await http.get(f"/truc/console/{path}")
+            assert page.status_code == 200
+            links = re.findall(r'(?:href|src|action)="(/[^"]*)"', page.text + signin.text)
+            assert {link.partition("/console")[0] for link in links} == {"/truc"}
+        assert (await http.get(links[0])).status_code == 200
+        assert (await http.get("/v1/openapi.json")).json()["servers"] == [{"url": "/truc/v1"}]
+        assert (await http.get("/v1/me")).json()["type"].startswith("/truc/v1/errors/")

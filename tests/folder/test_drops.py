@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from adapters.folder.drops import Drop, Held, Looks
+from adapters.folder.names import format_day
 from adapters.folder.notes import NOTE, show_notes
 from adapters.folder.spool import StaffNote
 from adapters.folder.staff_notes import question, refused
@@ -250,3 +251,40 @@ def test_a_refusal_adds_no_line_to_the_note_for_staff() -> None:
         lines = note.decode("utf-8-sig").split("\r\n")
         assert all(map(str.isprintable, lines))
         assert not any(line.startswith(("Lý do: khác", "Mã lỗi: y")) for line in lines)
+
+
+@pytest.mark.parametrize("signed", ["CV 7[signed].pdf", "CV 7_Approved.pdf", "CV 7 [đã ký].pdf"])
+def test_a_signed_copy_with_a_known_addition_goes_with_its_draft(
+    tmp_path: Path, signed: str
+) -> None:
+    put(tmp_path, {"CV 7.toml": FORM, "CV 7.doc": b"draft", signed: WHOLE})
+    assert attachments(tmp_path) == {"CV 7": {"CV 7.doc", signed}}
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        "CV 7_Signed_20260302101500.pdf",
+        "CV 7signed.pdf",
+        "CV7-vgca.pdf",
+        "signed_CV 7.pdf",
+        "CV 7_ký.pdf.part",
+        "CV 7 phụ lục/1.pdf",
+    ],
+)
+def test_a_letter_waits_while_a_file_with_an_unknown_addition_has_no_form(
+    tmp_path: Path, other: str
+) -> None:
+    put(tmp_path, {"CV 7.toml": FORM, "CV 7.doc": b"draft", other: WHOLE})
+    assert list(held(tmp_path).values()) == ["agent.related-file"] * 2
+
+
+def test_other_letters_with_similar_names_do_not_hold_a_letter(tmp_path: Path) -> None:
+    put(tmp_path, {"CV 7.toml": FORM, "CV 7.doc": b"draft", "CV 71.pdf": WHOLE})
+    put(tmp_path, {"CV 7 bis.toml": FORM, "CV 7 bis.pdf": WHOLE})
+    assert attachments(tmp_path) == {"CV 7": {"CV 7.doc"}, "CV 7 bis": {"CV 7 bis.pdf"}}
+
+
+def test_folders_are_named_by_the_day_in_vietnam() -> None:
+    assert format_day("2026-03-01T16:59:59Z") == "2026-03-01"
+    assert format_day("2026-03-01T17:00:00+00:00") == "2026-03-02"

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import threading
 import time
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -172,6 +173,7 @@ def test_a_code_is_the_first_keys_and_ends(world: Running, config: Path, tmp_pat
         enrol.enroll(tmp_path / "first", bundle)
     assert no.value.code == "enrollment.rejected"
     assert "không rõ ai xin" in no.value.problem.title
+    assert "không rõ ai xin" in no.value.refusal.text("en")  # which the command prints
     path.write_text("[")
     with pytest.raises(AxisError) as broken:
         enrol.read_bundle(path)
@@ -287,3 +289,43 @@ def wait_until(condition: object, timeout_s: float = 120) -> None:
     while not condition():  # type: ignore[operator]
         assert time.monotonic() < end
         time.sleep(0.05)
+
+
+def is_admitted(agent: Agent) -> bool:
+    """Return whether the gateway, which caches tokens for a second, knows the agent's."""
+    with suppress(ProblemError), agent.spool() as spool, agent.client(spool) as client:
+        return client.me().system_id == "agent-000-09-09-h41"
+    return False
+
+
+def test_an_enrolled_folder_gets_a_new_key_and_token_only_after_the_approval(
+    world: Running, config: Path, tmp_path: Path
+) -> None:
+    home = tmp_path / "xa"
+
+    def read_credentials() -> list[bytes]:
+        return [path.read_bytes() for path in sorted(home.glob("keys/[ot]*"))]
+
+    def enroll_again(own: enrol.Own | None) -> list[bytes]:
+        (home / "agent.toml").unlink(missing_ok=True)
+        path = bundle_of(world, config, tmp_path)
+        bundle, before = enrol.read_bundle(path), read_credentials()
+        path.unlink()
+        with pytest.raises(AxisError, match="waits"):
+            enrol.enroll(home, bundle, own=own)
+        assert not before or read_credentials() == before
+        (asked,) = (row for row in listed(config) if row["state"] == "requested")
+        proof = ("--fingerprint", asked["fingerprint"], "--authority", str(world.anchors))
+        assert call(config, "enrollment", "approve", asked["id"], *proof).exit_code == 0
+        enrol.enroll(home, bundle, own=own)
+        agent = Agent(home)
+        wait_until(lambda: is_admitted(agent))
+        return [agent.signer.certificate.spki_sha256, (home / "keys/token").read_bytes()]
+
+    key, certificate = issue(world.anchors, name="xã", code=UNSERVED, now=datetime.now(UTC))
+    write_key(tmp_path / "own.key", key)
+    (tmp_path / "own.pem").write_bytes(certificate.x509.public_bytes(Encoding.PEM))
+    own = enrol.Own(certificate=tmp_path / "own.pem", key=tmp_path / "own.key")
+    keys_and_tokens = [*enroll_again(None), *enroll_again(None), *enroll_again(own)]
+    assert len(set(keys_and_tokens)) == 6
+    assert not list(home.glob("keys/pending-*"))

@@ -24,6 +24,7 @@ from adapters.folder.sending import Sender
 from adapters.folder.settings import load_agent_settings
 from adapters.folder.spool import Delivery
 from adapters.folder.unpack import unpack
+from axis.envelope.lint import lint
 from axis.envelope.reader import read
 from axis.envelope.tree import parse_tree
 from axis.envelope.unzip import ZipLimits
@@ -254,3 +255,25 @@ def test_a_package_with_a_wrong_date_comes_back_mended_and_can_be_sent(sender: O
     sender.drop("da-sua.edxml", (refused / "da-sua.edxml").read_bytes())
     sender.send(until=lambda: bool(sender.names("sent")))
     assert len(sender.names("rejected")) == 1
+
+
+@pytest.mark.parametrize("ending", ["xlsx", "XLSM", "pptx", "docm", "docx", "odt", "ods", "zip"])
+@pytest.mark.parametrize("is_separate", [False, True])
+def test_a_zip_based_document_is_unwrapped_once_and_never_taken_apart(
+    tmp_path: Path, ending: str, is_separate: bool
+) -> None:
+    original = zipped(**{"content.xml": b"<a/>"})
+    contents = {"wrapped": zipped(**{f"{uuid4()}.{ending}": original}), "plain": original}
+    manifest = tuple(
+        ManifestReference(content_id=name, attachment_name=f"{name}.{ending}") for name in contents
+    )
+    envelope = structs.replace(document(1), manifest=manifest)
+    parts = {name: tmp_path / name for name in contents if is_separate}
+    for name, path in parts.items():
+        path.write_bytes(contents[name])
+    files = unpack(encode(envelope, {} if is_separate else contents), envelope, parts)
+    lay(tmp_path / "document", files, making=tmp_path / "making")
+    assert [path.read_bytes() for path in (tmp_path / "document").iterdir()] == [original] * 2
+    remarks = lint(encode(envelope, contents))
+    warned = [each.facts["got"] for each in remarks if each.code == "lint.attachment-zipped"]
+    assert warned == [f"wrapped.{ending}"]

@@ -9,17 +9,22 @@ import msgspec
 import pytest
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from adapters.client import Client
 from adapters.folder.compose import make_job
 from adapters.folder.drops import Drop
 from adapters.folder.run import Agent
+from adapters.folder.sending import Sender
 from axis.trust.certificates import Certificate
 from axis.trust.pki import KeyKind
 from axis.trust.verify import verify
+from tests.folder.office import FORM
+from tests.folder.test_drops import WHOLE, put
 from tests.relay.papers import document, package
 from tests.trust import test_token as tokens
+from tests.trust import test_token_safety as safety
 from tests.trust.material import tree
 
-token, certificates = tokens.token, tokens.certificates
+token, certificates, fresh = tokens.token, tokens.certificates, safety.fresh
 
 
 @pytest.mark.parametrize("kind", [KeyKind.RSA2048, KeyKind.P256])
@@ -52,3 +57,30 @@ def test_a_package_is_signed_in_the_token(
     signed = (tmp_path / ".agent/bytes" / job.sha256).read_bytes()
     assert verify(tree(signed)).certificate_sha256 == certificates[kind].sha256
     assert not list((tmp_path / "keys").glob("*.key"))
+
+
+def test_the_agent_tries_a_wrong_pin_once_and_survives_a_lost_session(
+    tmp_path: Path, fresh: tokens.Token
+) -> None:
+    home, certificate = tmp_path / "agent", fresh.take(KeyKind.P256, 2)
+    pkcs11 = {"module": str(fresh.module), "token": fresh.label, "pin_file": str(fresh.pin)}
+    settings = {"url": "https://truc.example.vn", "office": "000.00.00.G22", "settle_s": 0}
+    settings["pkcs11"] = pkcs11 | {"label": KeyKind.P256.value}
+    pem = certificate.x509.public_bytes(Encoding.PEM)
+    put(home, {"agent.toml": msgspec.toml.encode(settings), "keys/office.pem": pem})
+
+    def take(agent: Agent, name: str) -> int:
+        put(home / "outbox", {f"{name}.pdf": WHOLE, f"{name}.toml": FORM.encode()})
+        with agent.spool() as spool, Client(agent.settings.url) as client:  # it is never called
+            return Sender(agent.settings, agent.places, spool, client, lambda: agent.signer).take()
+
+    fresh.pin.write_text("000000")
+    assert (take(Agent(home), "a"), safety.count_failed_login(fresh)) == (0, True)
+    assert str(fresh.pin) in (home / "outbox/a.chua-gui.txt").read_text(encoding="utf-8-sig")
+    assert (home / ".agent/pin.rejected").exists()
+    restarted = Agent(home)
+    assert (take(restarted, "a"), safety.count_failed_login(fresh)) == (0, False)
+    fresh.pin.write_text(tokens.PIN)
+    assert take(restarted, "a") == 1
+    safety.close_sessions(fresh)
+    assert take(restarted, "b") == 1

@@ -355,3 +355,19 @@ async def test_nothing_is_taken_where_the_disk_is_full(sender: Office) -> None:
         await behind.check_capacity("any", 1)
     assert refused.value.code == "agent.no-room"
     behind.close()
+
+
+async def test_the_reason_of_a_fail_reaches_the_sender(
+    tmp_path: Path, world: Running, sender: Office
+) -> None:
+    receiver = open_beside(tmp_path / "nghean", world, H41, "nghean")
+    with working(receiver) as eoffice, world.client("vpcp") as client:
+        sent = client.submit(sender.agent.signer.sign(UNSIGNED))
+        listed = await until(lambda: eoffice.ask("getReceivedEdocList"), lambda got: got["data"])
+        doc_id = listed["data"][0]["docId"]
+        await eoffice.ask("updateStatus", docId=doc_id, status="fail", description="tep hong")
+        verdict = await until(
+            lambda: asyncio.to_thread(client.verdict, sent),
+            lambda found: found.recipients[0].state == "refused",
+        )
+    assert verdict.recipients[0].why == "tep hong"

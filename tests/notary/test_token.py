@@ -148,6 +148,7 @@ def test_nothing_is_signed_with_a_token_that_cannot_be_used(
     assert done.returncode in (1, 3)
     assert code in done.stderr
     assert PIN not in done.stderr
+    assert (token.home / f"{token.pin.name}.rejected").exists() == (flaw == "a wrong PIN")
     assert not (token.home / "ledger").exists()
 
 

@@ -252,7 +252,8 @@ def test_old_fonts_and_misread_utf8_are_converted_with_a_remark(font: str) -> No
     for data in files:
         offices, plan = imported(data)
         assert offices == [("H71.01", "UBND xã Đồng Mẫu", "commune", None)]
-        assert [warning.code for warning in plan.warnings] == ["table.converted"]
+        codes = [warning.code for warning in plan.warnings]
+        assert codes == ["table.converted", "directory.no-parents"]
 
 
 def test_leading_zeros_that_a_spreadsheet_took_are_restored() -> None:

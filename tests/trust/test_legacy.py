@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import re
 from datetime import datetime, timedelta
+from pathlib import Path
 
 import pytest
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from lxml import etree
 
+from adapters.folder.compose import signed_package
 from axis.envelope.limits import Limits
 from axis.errors import AxisError
 from axis.trust.examine.inspect import Inspection, inspect
@@ -208,3 +211,71 @@ def test_a_strong_signature_is_never_counted_as_weak(office: Office, shape) -> N
     inspection = look(sign(package(), office.signer, shape))
     assert inspection.weak is None
     assert outcome(inspection, LEAVE[1], NOW) == "strict"
+
+
+def build_placeholder(*, namespace: str = Q, value: str = "QUJD", certificate: str = "MII") -> str:
+    return (
+        f'<Signature xmlns="{namespace}"><SignedInfo><SignatureMethod Algorithm="{DS}rsa-sha1"/>'
+        f"</SignedInfo><SignatureValue>{value}</SignatureValue><KeyInfo><X509Data>"
+        f"<X509Certificate>{certificate}</X509Certificate></X509Data></KeyInfo></Signature>"
+    )
+
+
+@pytest.mark.parametrize("namespace", [DS, Q])
+def test_a_placeholder_counts_as_no_signature(
+    signing: tuple[rsa.RSAPrivateKey, bytes], office: Office, namespace: str
+) -> None:
+    real = base64.b64encode(signing[1]).decode()
+    for placeholder in (
+        build_placeholder(namespace=namespace),
+        build_placeholder(namespace=namespace, value="", certificate=real),
+        build_placeholder(namespace=namespace, value="AAAA", certificate=real),
+        f'<Signature xmlns="{namespace}">\n  <SignedInfo/>\n</Signature>',
+    ):
+        body = package(signature=placeholder)
+        assert outcome(look(body), LEAVE[1], NOW) == Weakness.UNSIGNED
+        assert outcome(look(body), LEAVE[0], NOW).startswith("signature.")
+        assert outcome(look(signed_package(body, office.signer)), "another", NOW) == "strict"
+
+
+def test_the_official_samples_count_as_unsigned(shared: Path) -> None:
+    samples = {path.stem: path.read_bytes() for path in (shared / "data/edxml").glob("*.edxml")}
+    del samples["edoc"]  # it is not well-formed XML
+    assert len(samples) > 10
+    for name, body in samples.items():
+        assert outcome(look(body), LEAVE[1], NOW) == Weakness.UNSIGNED, name
+
+
+def test_the_sample_value_is_a_placeholder_with_any_certificate(
+    shared: Path, signing: tuple[rsa.RSAPrivateKey, bytes]
+) -> None:
+    sample = (shared / "data/edxml/edoc_new.edxml").read_bytes()
+    body = re.sub(rb"(?<=<X509Certificate>)\w+", base64.b64encode(signing[1]), sample)
+    assert body != sample
+    assert outcome(look(body), LEAVE[1], NOW) == Weakness.UNSIGNED
+
+
+def test_a_modern_signature_with_a_damaged_certificate_is_no_placeholder(office: Office) -> None:
+    damaged = re.sub(rb"(X509Certificate>)MII", rb"\1AAA", sign(package(), office.signer))
+    assert outcome(look(damaged), LEAVE[1], NOW) == "certificate.unreadable"
+
+
+@pytest.mark.parametrize("namespace", [DS, Q])
+def test_a_change_after_legacy_signing_is_reported_as_a_change(
+    signing: tuple[rsa.RSAPrivateKey, bytes], namespace: str
+) -> None:
+    body = today(*signing, namespace=namespace)
+    changed = body.replace(b">7816<", b">7817<", 1)
+    indented = body.replace(b"SignedInfo>", b"SignedInfo>\n  ", 1)
+    for system in LEAVE:
+        assert outcome(look(changed), system, NOW) == "signature.digest-mismatch"
+        assert outcome(look(indented), system, NOW) == "signature.value-mismatch"
+
+
+def test_indenting_a_signed_package_is_refused_with_both_possible_causes(office: Office) -> None:
+    root = tree(sign(package(), office.signer))
+    etree.indent(root)
+    with pytest.raises(AxisError) as caught:
+        look(etree.tostring(root)).verified()
+    assert caught.value.code == "signature.value-mismatch"
+    assert {"changed", "key"} <= set(caught.value.refusal.text("en").split())

@@ -27,10 +27,10 @@ ANSWERS = (
     ("/getSynchronizeUnit", "OK", "0", ""),
     ("/registerAgency", "FAIL", "21", "vxp.directory-closed"),
     ("/deleteAgency", "FAIL", "21", "vxp.directory-closed"),
-    # These three have an invalid signature, which no policy accepts.
-    ("/sendEdoc", "FAIL", "10", "signature.missing"),
-    ("/sendEdoc", "FAIL", "10", "signature.missing"),
-    ("/sendEdoc", "FAIL", "10", "signature.missing"),
+    # These three have the SDK's placeholder signature, so they count as unsigned.
+    ("/sendEdoc", "OK", "0", ""),
+    ("/sendEdoc", "OK", "0", ""),
+    ("/sendEdoc", "OK", "0", ""),
     # Unsigned statuses from a system that may send them: 01 and 03, then 02 too late.
     ("/sendEdoc", "OK", "0", ""),
     ("/sendEdoc", "OK", "0", ""),
@@ -109,7 +109,7 @@ async def test_every_capture_again_is_no_news(
                 doc_ids[-1].append(json.loads(content)["DocId"])
         counts.append(gateway.axis.count("package") + gateway.axis.count("delivery"))
     assert doc_ids[0] == doc_ids[1]
-    assert [bool(doc_id) for doc_id in doc_ids[0]] == [False, False, False, True, True, False]
+    assert [bool(doc_id) for doc_id in doc_ids[0]] == [True, True, True, True, True, False]
     assert counts[0] == counts[1]
 
 

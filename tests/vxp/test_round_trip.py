@@ -51,7 +51,10 @@ async def test_a_document_is_sent_listed_taken_and_confirmed(gateway: Gateway, c
     ] == "OK"
     left = (await client.ask("getReceivedEdocList", messagetype="edoc"))["data"]
     assert [row["status"] for row in left] == ["processing", "processing"]
-    failed = await client.ask("updateStatus", docId=listed[1]["docId"], status="fail")
+    reason = "tep hong " * 100  # too long, which must not invalidate the answer
+    failed = await client.ask(
+        "updateStatus", docId=listed[1]["docId"], status="fail", description=reason.strip()
+    )
     assert failed["status"] == "OK"
     for _ in range(2):  # confirming is idempotent
         done = await client.ask("updateStatus", docId=listed[0]["docId"], status="done")
@@ -62,6 +65,7 @@ async def test_a_document_is_sent_listed_taken_and_confirmed(gateway: Gateway, c
         (H41, "done"),
         (H14, "fail"),
     }
+    assert rows[1]["receiveStatusDesc"].endswith(reason[:500])
     assert {row["senderDocId"] for row in rows} == {said["DocId"]}
     assert [row["receiverDocId"] for row in rows] == [row["docId"] for row in listed]
     assert rows[0]["notation"] == "7816/VPCP-TTĐT"
@@ -275,9 +279,14 @@ async def test_lists_come_in_pages_where_the_client_asks_for_them(
     for dates, count in (
         ({"fromDate": "2020/01/01", "toDate": "2020/01/02"}, 0),
         ({"fromDate": "01/01/2020", "toDate": "2099-01-01 10:00:00"}, 5),
+        ({"fromDate": "0001-01-01", "toDate": "9999-12-31"}, 5),
     ):
         for operation in ("getReceivedEdocList", "getSentEdocList"):
             assert len((await client.ask(operation, **dates))["data"]) == count
+    # Both ends of a range include the second that a row shows.
+    row = (await client.ask("getReceivedEdocList"))["data"][0]
+    at = row["created_time"]
+    assert row in (await client.ask("getReceivedEdocList", fromDate=at, toDate=at))["data"]
 
 
 async def test_a_verdict_that_takes_longer_is_found_in_the_list_of_what_was_sent(

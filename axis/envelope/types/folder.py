@@ -6,6 +6,7 @@ from importlib.resources import files
 from pathlib import Path
 
 from axis.envelope.types.rules import FILE
+from axis.formats.bounded import read_file
 
 
 def files_of(folder: Path) -> dict[str, bytes]:
@@ -15,7 +16,7 @@ def files_of(folder: Path) -> dict[str, bytes]:
     """
     paths = (path for path in sorted(folder.rglob("*")) if path.is_file())
     files = {
-        path.relative_to(folder).as_posix(): path.read_bytes()
+        path.relative_to(folder).as_posix(): read_file(path)
         for path in paths
         if not path.name.startswith((".", "__", "~$"))
         and path.name.lower() not in ("thumbs.db", "desktop.ini")

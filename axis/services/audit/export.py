@@ -245,6 +245,7 @@ def _describe(choice: Choice) -> dict[str, str]:
         "branch": str(choice.branch or ""),
         "begin": str(choice.begin or ""),
         "end": str(choice.end or ""),
+        "time_zone": "UTC+7" if choice.begin or choice.end else "",
         "document": choice.document or "",
         "kind": choice.kind or "",
         "event": choice.event or "",

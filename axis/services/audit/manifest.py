@@ -9,6 +9,7 @@ from typing import Final
 import msgspec
 
 from axis.errors import AxisError
+from axis.formats.bounded import read_file
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.note import Note, NoteSigner, VerifierKey, parse_note, verify_note
 from axis.services.key_files import read_signer
@@ -74,8 +75,8 @@ def verify_export(folder: Path, key: VerifierKey) -> Manifest:
         AxisError: ``audit.export-damaged``: a file is missing or was modified.
     """
     try:
-        content = (folder / _MANIFEST).read_bytes()
-        note = parse_note((folder / _NOTE).read_bytes())
+        content = read_file(folder / _MANIFEST)
+        note = parse_note(read_file(folder / _NOTE))
     except OSError as error:
         raise AxisError("audit.export-damaged", path=str(error.filename)) from error
     verify_note(note, [key])

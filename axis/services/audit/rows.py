@@ -9,6 +9,7 @@ from typing import Final
 
 import msgspec
 
+from axis.directory.values import VIETNAM
 from axis.ledger.entry import LoggedEntry, parse_leaf
 from axis.services.audit.branch import Branch
 from axis.store.packages import Context
@@ -47,8 +48,8 @@ class Choice:
     #: matches the sender, the addressee or the receiving office
     offices: frozenset[str] = frozenset()
     branch: Branch | None = None  #: likewise; if offices are given too, one match is enough
-    begin: date | None = None  #: first day, UTC
-    end: date | None = None  #: last day, UTC
+    begin: date | None = None  #: first day, in Vietnam's time
+    end: date | None = None  #: last day, in Vietnam's time
     document: str | None = None  #: DocumentId or number/notation
     kind: str | None = None  #: the message type
     event: str | None = None  #: last word of the event's URI
@@ -57,7 +58,7 @@ class Choice:
     def wants(self, row: Row) -> bool:
         """Return whether a row matches the filter."""
         at = datetime.fromisoformat(str(row["time"]))
-        day = at.date()
+        day = at.astimezone(VIETNAM).date()
         return (
             self._wants_offices(_offices(row), at)
             and (self.begin is None or day >= self.begin)

@@ -6,10 +6,12 @@ import io
 import zipfile
 from collections.abc import Mapping
 from datetime import datetime
+from pathlib import Path
 from typing import Final
 from xml.sax.saxutils import quoteattr
 
 from axis.errors import AxisError
+from axis.formats.bounded import read_file
 
 MIMETYPE: Final = "application/vnd.etsi.asic-e+zip"
 SIGNATURES: Final = "META-INF/signatures0.xml"
@@ -18,6 +20,7 @@ MANIFEST: Final = "META-INF/manifest.xml"
 _ODF: Final = "urn:oasis:names:tc:opendocument:xmlns:manifest:1.0"
 _MOST_FILES: Final = 10_000
 _MOST_BYTES: Final = 1 << 30
+_DAMAGED: Final = "it is not a ZIP file, or it is damaged or incomplete"
 _TYPES: Final = {
     "edxml": "application/xml",
     "xml": "application/xml",
@@ -48,6 +51,18 @@ def write_container(files: Mapping[str, bytes], signatures: bytes, at: datetime)
     return written.getvalue()
 
 
+def load_container(path: Path) -> bytes:
+    """Return the bytes of a container file; a file of another format is not loaded.
+
+    Raises:
+        AxisError: it is too large, or not a ZIP file.
+        OSError: it cannot be read.
+    """
+    if path.is_file() and not zipfile.is_zipfile(path):
+        raise AxisError("evidence.container-malformed", reason=_DAMAGED)
+    return read_file(path, _MOST_BYTES)
+
+
 def read_container(content: bytes) -> dict[str, bytes]:
     """Return the files of a container, except ``mimetype``.
 
@@ -71,7 +86,7 @@ def read_container(content: bytes) -> dict[str, bytes]:
                 raise AxisError("evidence.container-malformed", reason="a name leads out of it")
             files = {name: archive.read(name) for name in names}
     except (zipfile.BadZipFile, NotImplementedError, RuntimeError, EOFError, ValueError) as error:
-        raise AxisError("evidence.container-malformed", reason=str(error)) from error
+        raise AxisError("evidence.container-malformed", reason=_DAMAGED) from error
     if files.pop("mimetype") != MIMETYPE.encode():
         raise AxisError("evidence.container-malformed", reason=f"the mimetype is not {MIMETYPE}")
     return files

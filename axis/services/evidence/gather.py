@@ -14,6 +14,7 @@ import sqlalchemy as sa
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from axis.errors import AxisError
+from axis.formats.bounded import read_file
 from axis.ledger.entry import parse_leaf
 from axis.ledger.events import Event
 from axis.ledger.timestamp import token_of
@@ -96,7 +97,7 @@ def load_seal(settings: Settings) -> Signer:
         raise AxisError("evidence.no-seal")
     path = settings.path(evidence.certificate)
     try:
-        certificate = read_one(path.read_bytes(), source=str(path))
+        certificate = read_one(read_file(path), source=str(path))
     except OSError as error:
         raise AxisError("evidence.no-seal") from error
     return signer_of(load_key(settings.path(evidence.key)), certificate)

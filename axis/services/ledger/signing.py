@@ -5,7 +5,6 @@ A token is opened once per process. If it fails, it is opened again for the next
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from functools import lru_cache
 from pathlib import Path
 from typing import Final
@@ -18,7 +17,6 @@ from axis.ledger.tokenuri import is_token_uri, parse_token_uri
 from axis.services.key_files import make_notary_key, make_salt_key, read_signer
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
-from axis.trust.errors import TokenUnavailableError
 from axis.trust.token import TokenKey, open_token_key
 
 #: Folder for the last checkpoints that were signed with a token, which has no folder of its own.
@@ -62,10 +60,10 @@ def signer_named(settings: Settings, name: str) -> NoteSigner:
     key = settings.notary.key
     if not is_token_uri(key):
         return read_signer(settings.path(key), name)
-    opened = _open(key)
+    opened = _open(key, settings.path(_TOKEN_NAME).parent)
     if not isinstance(opened.public, Ed25519PublicKey):
         raise AxisError("notary.key", path="the token")
-    held = HeldKey(public=opened.public.public_bytes_raw(), sign=_signing(key))
+    held = HeldKey(public=opened.public.public_bytes_raw(), sign=opened.sign)
     return NoteSigner(name, held)
 
 
@@ -100,20 +98,13 @@ def memory_of(settings: Settings, log: int) -> Path:
     return memory_folder(settings) / str(log)
 
 
-def _signing(uri: str) -> Callable[[bytes], bytes]:
-    def sign(data: bytes) -> bytes:
-        try:
-            return _open(uri).sign(data)
-        except TokenUnavailableError:
-            _open.cache_clear()
-            raise
-
-    return sign
-
-
 @lru_cache(maxsize=2)
-def _open(uri: str) -> TokenKey:
+def _open(uri: str, home: Path) -> TokenKey:
     place = parse_token_uri(uri)
     return open_token_key(
-        place.module, token=place.token, label=place.label, pin_file=place.pin_file
+        place.module,
+        token=place.token,
+        label=place.label,
+        pin_file=place.pin_file,
+        state_folder=home,
     )

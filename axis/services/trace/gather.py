@@ -10,11 +10,14 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.states import State
 from axis.delivery.values import Delivery, Package
 from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
 from axis.formats.spelling import number_spellings
-from axis.ledger.entry import LoggedEntry
+from axis.ledger.entry import LoggedEntry, parse_leaf
+from axis.ledger.events import Event
+from axis.ledger.opening import open_entry
 from axis.store.attachments import list_attachments
 from axis.store.deliveries import deliveries_of
 from axis.store.directory import names_of
@@ -141,6 +144,38 @@ def gather_package(
         deliveries=tuple(deliveries),
         entries=tuple(entry for entry in entries if not entry.is_confidential),
     )
+
+
+def find_failure_reasons(engine: sa.Engine, deliveries: Sequence[Delivery]) -> dict[UUID, str]:
+    """Return the reasons that systems gave for refusing deliveries, and operators for ending them.
+
+    The ledger is read only if one of the deliveries has ended in such a way.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    events = {each.id: _FAILURES[each.state] for each in deliveries if each.state in _FAILURES}
+    if not events:
+        return {}
+    with transaction(engine) as connection:
+        entries = entries_of(connection, {delivery.package_id for delivery in deliveries})
+    reasons = {}
+    for entry in entries:  # in order, so the last failure of a delivery counts
+        if (
+            entry.delivery_id in events
+            and parse_leaf(entry.leaf).event == events[entry.delivery_id]
+        ):
+            reasons[entry.delivery_id] = open_entry(entry.leaf, entry.salt, entry.opening).get(
+                "why"
+            )
+    return {delivery_id: why for delivery_id, why in reasons.items() if why}
+
+
+#: The ledger event that ends a delivery in a state.
+_FAILURES: Final = {
+    State.REFUSED: Event.CONTENT_HANDOVER_FAILURE,
+    State.UNDELIVERABLE: Event.CONTENT_CONSIGNMENT_FAILURE,
+}
 
 
 def visible_to(office_id: str | None, history: DocumentHistory, *, name: str) -> DocumentHistory:

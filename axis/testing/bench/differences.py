@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from axis.errors import AxisError
+from axis.structs import describe_json_error
 
 #: Keys that are not shown in tables: curves, and what a page shows separately.
 _APART: Final = frozenset({"series", "machine", "wrong", "bench"})
@@ -71,7 +72,9 @@ def parse_figures(content: bytes, *, bench: str, source: str) -> dict[str, Any]:
     try:
         figures = msgspec.json.decode(content, type=dict[str, Any])
     except (msgspec.MsgspecError, UnicodeDecodeError) as error:
-        raise AxisError("bench.figures-unreadable", source=source, reason=str(error)) from error
+        raise AxisError(
+            "bench.figures-unreadable", source=source, reason=describe_json_error(error)
+        ) from error
     got = figures.get("bench")
     if got != bench:
         raise AxisError(

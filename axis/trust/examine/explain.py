@@ -133,6 +133,12 @@ def explain(
     return run.report(verified)
 
 
+def report_oversized(error: AxisError) -> Report:
+    """Return the report on a package that was refused for its size before it was read."""
+    failed = Step(name=STEPS[0], outcome=Outcome.FAILED, refusal=error.refusal)
+    return Report(steps=(failed, *(Step(name=name, outcome=Outcome.SKIPPED) for name in STEPS[1:])))
+
+
 class _Run:
     """Runs and collects steps; after the first failure the remaining ones are skipped."""
 

@@ -104,7 +104,10 @@ def _steps(body: bytes, limits: Limits, second_opinion: bool, types: Types) -> S
     #    Other types than edXML's own are new, so no legacy system signs them weakly.
     weak = None
     if isinstance(signature, AxisError) and not isinstance(package.envelope, Message):
-        weak = _weak(body, package)
+        try:
+            weak = _weak(body, package)
+        except AxisError as error:
+            signature = _choose_cause(signature, error)
     # 4. The attachments, for executable content.
     return Inspection(
         envelope=package.envelope,
@@ -114,11 +117,18 @@ def _steps(body: bytes, limits: Limits, second_opinion: bool, types: Types) -> S
     )
 
 
-def _weak(body: bytes, package: ParsedPackage) -> VerifiedSignature | None:
+def _weak(body: bytes, package: ParsedPackage) -> VerifiedSignature:
     try:
         # The legacy rules use other canonicalizations, so they need the whole tree.
         return verify_legacy(parse_tree(body) if package.skeleton else package.tree)
     except UnsignedError:
         return unsigned()
-    except AxisError:
-        return None
+
+
+def _choose_cause(strict: AxisError, legacy: AxisError) -> AxisError:
+    """Return the error that explains why a signature fails both the strict and the legacy rules."""
+    if isinstance(strict, UnsignedError):  # it is in the namespace of edXML
+        return legacy
+    is_legacy_form = strict.code in {"signature.canonicalization", "signature.algorithm"}
+    is_broken = legacy.code in {"signature.value-mismatch", "signature.digest-mismatch"}
+    return legacy if is_legacy_form and is_broken else strict

@@ -279,8 +279,8 @@ final class AxisClient
     {
         $headers = ['upload-length' => (string) $size, 'upload-metadata' => 'sha256 ' . base64_encode($digest)];
         $begun = $this->http->send('POST', '/v1/uploads', self::TUS + $headers);
-        // The axis may know itself by another address than the one we call, so only the path is used.
-        $path = parse_url($begun->headers['location'], PHP_URL_PATH);
+        // The axis may know itself by another address than the one we call, so only the upload's id is used.
+        $path = '/v1/uploads/' . basename($begun->headers['location']);
         $this->memory->keep("$digest.upload", $path);
         return $path;
     }

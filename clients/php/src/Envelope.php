@@ -76,14 +76,14 @@ final class Envelope
         return htmlspecialchars($text, ENT_XML1 | ENT_QUOTES | ENT_SUBSTITUTE, 'UTF-8');
     }
 
-    /** Returns the status package about a document that came. */
+    /** Returns a status package; existing receivers require its OrganName and StaffInfo. */
     public static function status(Delivery $about, string $code, string $description): string
     {
         $now = new \DateTimeImmutable('now', new \DateTimeZone('Asia/Ho_Chi_Minh'));
         return '<edXML xmlns="' . self::QCVN . '"><edXMLEnvelope><edXMLHeader><MessageHeader>'
-            . '<From>' . self::leaf('OrganId', $about->office) . '</From>'
+            . '<From>' . self::leaf('OrganId', $about->office) . self::leaf('OrganName', $about->office) . '</From>'
             . '<ResponseFor>' . self::leaf('OrganId', $about->from) . self::leaf('Code', $about->sign)
-            . self::leaf('DocumentId', $about->documentId) . '</ResponseFor>'
+            . self::leaf('DocumentId', $about->documentId) . '</ResponseFor><StaffInfo/>'
             . self::leaf('StatusCode', $code) . self::leaf('Description', $description)
             . self::leaf('Timestamp', $now->format('Y/m/d H:i:s'))
             . '</MessageHeader></edXMLHeader></edXMLEnvelope></edXML>';

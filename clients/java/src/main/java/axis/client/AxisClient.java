@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.RandomAccessFile;
-import java.net.URI;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -283,8 +282,8 @@ public final class AxisClient {
         Http.Answer begun = http.send(tus("POST", "/v1/uploads").body(BYTES, new byte[0])
             .header("Upload-Length", Long.toString(size))
             .header("Upload-Metadata", "sha256 " + digest));
-        // The axis may know itself by another address than the one we call, so only the path is used.
-        String path = URI.create(begun.header("Location")).getPath();
+        // The axis may know itself by another address than the one we call, so only the upload's id is used.
+        String path = "/v1/uploads/" + begun.header("Location").replaceFirst(".*/", "");
         memory.keepUpload(sha256, path);
         return path;
     }

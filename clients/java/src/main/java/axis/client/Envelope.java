@@ -68,14 +68,14 @@ final class Envelope {
             "correct what the message names; `axis envelope lint` shows all that is wrong");
     }
 
-    /** Returns the status package about a document that came. */
+    /** Returns a status package; existing receivers require its OrganName and StaffInfo. */
     static byte[] status(Delivery about, String code, String description) {
         String time = ZonedDateTime.now(ZoneId.of("Asia/Ho_Chi_Minh"))
             .format(DateTimeFormatter.ofPattern("yyyy/MM/dd HH:mm:ss"));
         String xml = "<edXML xmlns=\"" + QCVN + "\"><edXMLEnvelope><edXMLHeader><MessageHeader>"
-            + "<From>" + leaf("OrganId", about.office) + "</From>"
+            + "<From>" + leaf("OrganId", about.office) + leaf("OrganName", about.office) + "</From>"
             + "<ResponseFor>" + leaf("OrganId", about.from) + leaf("Code", about.sign)
-            + leaf("DocumentId", about.documentId) + "</ResponseFor>"
+            + leaf("DocumentId", about.documentId) + "</ResponseFor><StaffInfo/>"
             + leaf("StatusCode", code) + leaf("Description", description) + leaf("Timestamp", time)
             + "</MessageHeader></edXMLHeader></edXMLEnvelope></edXML>";
         return xml.getBytes(StandardCharsets.UTF_8);

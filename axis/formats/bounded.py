@@ -1,0 +1,74 @@
+"""Read files that people name, without loading one that is too large to be what is expected."""
+
+from __future__ import annotations
+
+import io
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+from axis.errors import AxisError
+
+#: The default limit, which is ample for keys, certificates, receipts and checkpoints.
+SMALL_FILE_BYTES: Final = 16 * 1024 * 1024
+#: The limit of a package where the settings of the receiving axis are unknown.
+LARGEST_PACKAGE_BYTES: Final = 256 * 1024 * 1024
+_PIECE_BYTES: Final = 1024 * 1024
+
+
+def read_file(path: Path, limit: int = SMALL_FILE_BYTES, *, code: str = "file.too-large") -> bytes:
+    """Return the content of a file or pipe of at most ``limit`` bytes.
+
+    A larger file is not read at all. A pipe or device has no size, so it is read until it exceeds
+    the limit.
+
+    Raises:
+        AxisError: ``code``: it is too large; the facts are ``file``, ``expected`` and ``got``.
+        OSError: it cannot be read.
+    """
+    check_size(path, limit, code=code)
+    content = io.BytesIO()
+    with path.open("rb") as file:
+        while piece := file.read(min(_PIECE_BYTES, limit + 1 - content.tell())):
+            content.write(piece)
+    if content.tell() > limit:
+        raise AxisError(code, file=str(path), expected=f"≤ {limit}", got=f"> {limit}")
+    return content.getvalue()
+
+
+def check_size(path: Path, limit: int, *, code: str = "file.too-large") -> None:
+    """Refuse a file of more than ``limit`` bytes without opening it; a pipe always passes.
+
+    Raises:
+        AxisError: ``code``: it is too large.
+        OSError: it does not exist.
+    """
+    size = path.stat().st_size
+    if size > limit:
+        raise AxisError(code, file=str(path), expected=f"≤ {limit}", got=size)
+
+
+def read_package(path: Path, limit: int = LARGEST_PACKAGE_BYTES) -> bytes:
+    """Return the content of a package file, like :func:`read_file`.
+
+    Raises:
+        AxisError: ``envelope.too-large``: it is too large.
+        OSError: it cannot be read.
+    """
+    return read_file(path, limit, code="envelope.too-large")
+
+
+def read_files(paths: Sequence[Path], limit: int) -> list[bytes]:
+    """Return the contents of the files of one package, which share the limit.
+
+    Raises:
+        AxisError: ``envelope.too-large``: together they are too large.
+        OSError: one cannot be read.
+    """
+    size = sum(path.stat().st_size for path in paths)
+    if size > limit:
+        raise AxisError("envelope.too-large", expected=f"≤ {limit}", got=size)
+    contents: list[bytes] = []
+    for path in paths:
+        contents.append(read_package(path, limit - sum(map(len, contents))))
+    return contents
