@@ -20,6 +20,7 @@ from adapters.folder.places import Places, keep
 from adapters.folder.spool import Delivery, Spool
 from axis.errors import AxisError, Fault, Lang
 from axis.formats.plain import one_line
+from axis.structs import ready
 from axis.trust.attachments import PENDING, AttachmentReport, describe_report, summarize_report
 
 log = logging.getLogger(__name__)
@@ -49,7 +50,7 @@ class AttachmentNotes:
         self._keeps_summaries = keeps_summaries
         #: delivery id → when it was first requested and when to ask next, in POSIX seconds
         self._pending = msgspec.json.decode(
-            spool.word(_PENDING_KEY) or "{}", type=dict[str, tuple[float, float]]
+            spool.word(_PENDING_KEY) or "{}", type=ready(dict[str, tuple[float, float]])
         )
 
     def limit_wait(self, wait_s: float) -> float:

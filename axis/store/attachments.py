@@ -29,6 +29,7 @@ from axis.store.tables.directory import OFFICE_CODE
 from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_INBOX
 from axis.store.tables.trust import CERTIFICATE_BINDING
 from axis.store.trust import raise_registry_version
+from axis.structs import ready
 from axis.trust.attachments import PENDING, AttachmentReport
 from axis.trust.pdf.values import SignatureReport
 
@@ -195,7 +196,9 @@ def find_latest_report(connection: sa.Connection, sha256: bytes) -> StoredReport
     ).first()
     if row is None:
         return None
-    return StoredReport(id=row.id, report=msgspec.json.decode(row.report, type=SignatureReport))
+    return StoredReport(
+        id=row.id, report=msgspec.json.decode(row.report, type=ready(SignatureReport))
+    )
 
 
 def add_report(
@@ -274,7 +277,7 @@ def find_oldest_unchecked(connection: sa.Connection) -> datetime | None:
 
 
 def _decode(encoded: bytes | None) -> SignatureReport | None:
-    return None if encoded is None else msgspec.json.decode(encoded, type=SignatureReport)
+    return None if encoded is None else msgspec.json.decode(encoded, type=ready(SignatureReport))
 
 
 # --- blocked files -------------------------------------------------------------------------------

@@ -30,14 +30,21 @@ from tests.folder.conftest import receiver, sender, world
 from tests.folder.office import FORM
 from tests.relay.papers import G22, H41, document
 from tests.rest.gateway import issue_token
-from tests.vxp.conftest import axis_on_postgresql, client, gateway, own
+from tests.vxp.conftest import SYSTEM, axis_on_postgresql, client, gateway, own
 
 __all__ = ["axis_on_postgresql", "client", "gateway", "own", "receiver", "sender", "world"]
 
 COMMUNE = "28.22.H17"
 
 
-async def test_a_commune_sees_the_signatures_of_real_decisions(shared, own, gateway, client):
+@pytest.fixture
+def token(own):
+    """A token of the VXP system, issued before the gateway caches the credentials."""
+    return issue_token(own, SYSTEM)
+
+
+async def test_a_commune_sees_the_signatures_of_real_decisions(shared, own, token, gateway, client):
+    gateway.tokens["all"] = token
     government = shared / "data/government"
     for name in ("anchors", "intermediates"):
         shutil.copytree(government / name, own.settings.path("certs") / name, dirs_exist_ok=True)
@@ -65,7 +72,6 @@ async def test_a_commune_sees_the_signatures_of_real_decisions(shared, own, gate
     assert "4/4" in intact["status_desc"]
     assert intact["status_desc"].endswith("Nguyễn Trường Sơn, Bộ Y tế ×3")
     assert "decision-130-rewritten.pdf: không hợp lệ" in broken["status_desc"]
-    gateway.tokens["all"] = issue_token(own, client.system_id)
     path = f"/v1/deliveries/{broken['docId']}/attachments"
     (report,) = (await gateway.of("all").get(path)).json()["items"]
     assert (report["status"], report["reason"]) == ("invalid", "pdf.signature-destroyed")

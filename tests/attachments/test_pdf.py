@@ -403,11 +403,12 @@ def test_the_command_fails_for_an_executable(authority, tmp_path):
 
 
 def test_a_file_that_exceeds_the_cpu_limit_does_not_affect_the_next_one(unsigned):
-    writer = copy_into_new_writer(PdfFileReader(io.BytesIO(unsigned)))
-    writer.root["/Long"] = generic.ArrayObject([generic.NumberObject(1)] * 600_000)
-    writer.write(slow := io.BytesIO())
+    root = PdfFileReader(io.BytesIO(unsigned)).trailer.raw_get("/Root").idnum
+    catalog = b"%d 0 obj <</Long [%s]>> endobj
+" % (root, b"1 " * 5_000_000)
+    slow = append_xref(unsigned, root, b"%010d 00000 n" % (len(unsigned) + 1), catalog)
     with PdfReaderProcess(cpu_s=0.3) as reader:
-        assert reader.read(slow.getvalue()).reasons == ("pdf.resource-limit",)
+        assert reader.read(slow).reasons == ("pdf.resource-limit",)
         assert reader.read(unsigned).reasons == ("pdf.unsigned",)
 
 

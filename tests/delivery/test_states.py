@@ -21,7 +21,7 @@ from axis.delivery.sums import Sum, sum_up
 #: Rows: states; columns: events; a dash means that the event is refused.
 TABLE = """
                release  offer      fetch      confirm    refuse   expire   recall    redirect    park    give-up        hold  send-again
-held           routed   -          -          confirmed  -        expired  recalled  redirected  -       undeliverable  held  -
+held           routed   -          -          confirmed  -        expired  recalled  redirected  parked  undeliverable  held  -
 routed         routed   offered    fetched    confirmed  refused  expired  recalled  redirected  parked  undeliverable  held  -
 offered        routed   offered    fetched    confirmed  refused  expired  recalled  redirected  parked  undeliverable  held  -
 fetched        fetched  fetched    fetched    confirmed  refused  expired  -         -           parked  undeliverable  -     routed

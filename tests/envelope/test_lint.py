@@ -48,6 +48,7 @@ MAKE: dict[str, Callable[[], bytes]] = {
         signature("#e", "cid:209").decode(),
     ),
     "lint.attachment-empty": lambda: encoded(b""),
+    "lint.attachment-executable": lambda: encoded(b"#!/bin/sh"),
     "lint.attachment-zipped": lambda: encoded(ZIP),
     "lint.base64-line-breaks": lambda: swap(good(), "JVBERi", "JVBE\nRi"),
     "lint.business-missing": lambda: cut(good(), "<edXML:Bussiness>", "</edXML:Bussiness>"),

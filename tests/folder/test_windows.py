@@ -60,6 +60,8 @@ def test_an_agent_enrols_receives_and_sends(world: Running, config: Path, tmp_pa
     body = encode(odd, {str(number): name.encode() for number, name in enumerate(NAMES)})
     with world.client("vpcp") as client:
         client.submit(world.axis.sign(G22, body))
+    released = call(config, "release", "--cause", "quarantined", "--why", "a.exe", "--yes")
+    assert released.exit_code == 0
     (home / "outbox/báo cáo.pdf").write_bytes(b"%PDF-1.7 %%EOF")
     (home / "outbox/báo cáo.toml").write_text(FORM, encoding="utf-8")
     running = subprocess.Popen(

@@ -61,10 +61,13 @@ async def test_a_circular_its_receipts_and_its_answers_are_counted(axis: Install
     }
     # Signed in 2015, so sent late; the answer is addressed to G22 and waits there.
     assert figures == {
-        G22: {"documents": 1, "sent_late": 1, "strong": 1, "sends": 3, "came": 1, "under_way": 1},
+        G22: {
+            "documents": 1, "sent_late": 1, "strong": 1, "sends": 3, "pdf_indeterminate": 1,
+            "came": 1, "under_way": 1,
+        },
         H41: {"came": 1, "express": 1, "in_time": 1, "asked": 1, "answered_in_time": 1},
         H14: {
-            "documents": 1, "sent_late": 1, "strong": 1, "sends": 1,
+            "documents": 1, "sent_late": 1, "strong": 1, "sends": 1, "pdf_indeterminate": 1,
             "came": 1, "express": 1, "in_time": 1, "asked": 1, "answered_in_time": 1,
         },
         NOT_CONNECTED: {"came": 1, "express": 1, "under_way": 1, "asked": 1, "awaited": 1},

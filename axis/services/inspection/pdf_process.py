@@ -23,6 +23,7 @@ import msgspec
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.unzip import ZipLimits, unwrap
 from axis.errors import AxisError
+from axis.structs import ready
 from axis.trust.pdf.values import MAX_PDF_BYTES, PdfFacts, SignatureReason
 
 CPU_S: Final = 5.0  #: CPU time for one file
@@ -64,7 +65,7 @@ class PdfReaderProcess:
             try:
                 assert child.stdin is not None and child.stdout is not None  # noqa: S101, PT018
                 _send(child.stdin, data)
-                return msgspec.msgpack.decode(_receive(child.stdout), type=PdfFacts)
+                return msgspec.msgpack.decode(_receive(child.stdout), type=ready(PdfFacts))
             except (OSError, EOFError, msgspec.DecodeError):
                 self._stop()
                 return PdfFacts(reasons=(SignatureReason.RESOURCE_LIMIT,))
