@@ -404,8 +404,7 @@ def test_the_command_fails_for_an_executable(authority, tmp_path):
 
 def test_a_file_that_exceeds_the_cpu_limit_does_not_affect_the_next_one(unsigned):
     root = PdfFileReader(io.BytesIO(unsigned)).trailer.raw_get("/Root").idnum
-    catalog = b"%d 0 obj <</Long [%s]>> endobj
-" % (root, b"1 " * 5_000_000)
+    catalog = b"%d 0 obj <</Long [%s]>> endobj\n" % (root, b"1 " * 5_000_000)
     slow = append_xref(unsigned, root, b"%010d 00000 n" % (len(unsigned) + 1), catalog)
     with PdfReaderProcess(cpu_s=0.3) as reader:
         assert reader.read(slow).reasons == ("pdf.resource-limit",)

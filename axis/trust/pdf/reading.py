@@ -97,7 +97,7 @@ def read_pdf(data: bytes) -> PdfFacts:
     tail = b""
     if all(signature.problem is None for signature in signed):
         tail = data[signed[-1].end :].strip(_PADDING)
-        reasons += _compare_revisions(reader, found, has_tail=bool(tail), has_junk=has_junk)
+        reasons += _compare_revisions(reader, data, found, has_tail=bool(tail), has_junk=has_junk)
     certificates, crls, responses = _collect_validation_data(reader, found)
     return PdfFacts(
         signatures=tuple(_describe(signature, found) for signature in signed),
@@ -270,14 +270,19 @@ def _hash(algorithm: str, *pieces: bytes | memoryview) -> bytes:
 
 
 def _compare_revisions(
-    reader: PdfFileReader, found: list[_FoundSignature], *, has_tail: bool, has_junk: bool
+    reader: PdfFileReader,
+    data: bytes,
+    found: list[_FoundSignature],
+    *,
+    has_tail: bool,
+    has_junk: bool,
 ) -> list[SignatureReason]:
     """Return what was changed between the signatures and after the last one."""
     first, *later = [(s.number, s.embedded) for s in found if s.embedded and not s.is_timestamp]
     if not later and not has_tail:
         return []
     previous = first[1]
-    content = VisibleContent(reader, previous.signed_revision)
+    content = VisibleContent(reader, data, previous.signed_revision)
     # A time stamp identifies nobody, so only an invisible one may be added.
     stamps = {s.number for s in found if s.is_timestamp and s.intact and _is_invisible(s)}
     reasons = []

@@ -7,6 +7,7 @@ leave. This module follows only the objects that pages are drawn from.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable
 from typing import Any, Final
 
@@ -25,13 +26,19 @@ _IGNORED_KEYS: Final = frozenset(
     }
 )
 _STREAM_KEYS: Final = frozenset({"/Length", "/Filter", "/DecodeParms"})
+#: The end of an object's own text, or something in it that only a parser reads correctly.
+_OBJECT_END: Final = re.compile(
+    rb"(?<=[\s>\]])(?P<end>stream|endobj)|[(%#\x00]|/(?:Annots|Metadata|PieceInfo|Reference)"
+)
+_REFERENCE: Final = re.compile(rb"(?<!\d)(\d{1,10})\s+(\d{1,10})\s+R")
 
 
 class VisibleContent:
     """Tracks the objects that are displayed, from one signed revision to later ones."""
 
-    def __init__(self, reader: PdfFileReader, revision: int) -> None:
+    def __init__(self, reader: PdfFileReader, data: bytes, revision: int) -> None:
         self._reader = reader
+        self._data = data
         self._revision = revision
         self._visible: dict[int, generic.Reference] = {}
         self._annotation_lists: set[int] = set()
@@ -79,7 +86,7 @@ class VisibleContent:
             if isinstance(value, generic.IndirectObject):
                 if value.idnum not in self._visible:
                     self._visible[value.idnum] = value.reference
-                    pending.append(_load(resolver, value.reference))
+                    pending.append(self._load_references(resolver, value.reference))
             elif isinstance(value, dict):
                 annotations = dict.get(value, "/Annots")
                 if isinstance(annotations, generic.IndirectObject):
@@ -87,6 +94,18 @@ class VisibleContent:
                 pending += (item for key, item in dict.items(value) if key not in _IGNORED_KEYS)
             elif isinstance(value, list):
                 pending += list.__iter__(value)
+
+    def _load_references(self, resolver: HistoricalResolver, reference: generic.Reference) -> Any:
+        """Return an object, or only its references if its bytes show them without parsing."""
+        offset = self._reader.xrefs.get_historical_ref(reference, resolver.revision)
+        if isinstance(offset, int):
+            stop = _OBJECT_END.search(self._data, offset)
+            if stop is not None and stop["end"]:
+                return [
+                    generic.IndirectObject(int(number), int(generation), resolver)
+                    for number, generation in _REFERENCE.findall(self._data, offset, stop.start())
+                ]
+        return _load(resolver, reference)
 
 
 class _RevisionComparison:
