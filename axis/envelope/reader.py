@@ -7,7 +7,7 @@ returns values or raises an :class:`EnvelopeError`.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Final
 
@@ -168,9 +168,13 @@ def attachment_bytes(tree: etree._Element, content_id: str) -> Iterator[bytes]:
 
 
 def inline_contents(
-    tree: etree._Element, skeleton: Skeleton | None
+    attachments: Sequence[Attachment], tree: etree._Element, skeleton: Skeleton | None
 ) -> Iterator[tuple[bytes, Callable[[], Iterator[bytes]]]]:
     """Yield for each inline attachment its first bytes, and a function that decodes all of it."""
+    if skeleton is not None and skeleton.holds(attachment.sha256 for attachment in attachments):
+        for place in range(len(skeleton)):
+            yield skeleton.content(place).head, partial(skeleton.decoded, place)
+        return
     for listed in all_of(tree, Q + "AttachmentEncoded"):
         for element in all_of(listed, Q + "Attachment"):
             text = child_of(element, "ContentTransferEncoded").text or ""

@@ -90,7 +90,7 @@ def screen_package(package: ParsedPackage) -> tuple[ScreenedAttachment, ...]:
         return ()
     names = {reference.content_id: reference.attachment_name for reference in envelope.manifest}
     screener = AttachmentScreener()
-    contents = inline_contents(package.tree, package.skeleton)
+    contents = inline_contents(envelope.attachments, package.tree, package.skeleton)
     return tuple(
         screener.screen(attachment, names.get(attachment.content_id), head, _opener(decode))
         for attachment, (head, decode) in zip(envelope.attachments, contents, strict=True)

@@ -10,7 +10,7 @@ are kept, so that errors give the right line.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 import msgspec
@@ -87,6 +87,10 @@ class Skeleton:
     def content(self, number: int) -> Content:
         """Return digest and size of a decoded text."""
         return self._contents[number]
+
+    def holds(self, digests: Iterable[bytes]) -> bool:
+        """Return whether the replaced texts are exactly the contents with these digests."""
+        return list(digests) == [content.sha256 for content in self._contents]
 
     def text(self, number: int) -> memoryview:
         """Return the bytes of a text as received."""

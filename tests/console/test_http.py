@@ -237,6 +237,14 @@ def test_an_auditor_sees_and_does_not_act(caller: Caller) -> None:
     assert caller.world.deliveries("known")[UNCONNECTED] == held
 
 
+def test_the_page_of_a_document_shows_the_signatures_of_its_attachments(operator: Caller) -> None:
+    shown = operator.http.get(f"/document/{operator.world.packages['known']}").text
+    attachments = shown.partition('<ul class="attachments">')[2].partition("</ul>")[0]
+    assert "van-ban.pdf" in attachments
+    assert "1/1" in attachments
+    assert "Văn phòng Chính phủ" in attachments
+
+
 def test_a_viewer_sees_the_documents_of_its_office_and_nothing_else(caller: Caller) -> None:
     world = caller.world
     caller.sign_in("minh")

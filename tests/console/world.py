@@ -35,11 +35,13 @@ from axis.store.deliveries import deliveries_of
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.trust import bind_certificate, register_certificate
+from axis.testing.signed_pdfs import create_pdf, sign_pdf
 from axis.trust.access.sealing import KEY_BYTES
 from axis.trust.pki import KeyKind, issue
 from axis.workers.clock.follow import Follower
 from axis.workers.notary.process import sequence_pending
 from cli import axis as axis_command
+from tests.attachments.test_delivery import check_all
 from tests.relay.installation import Installation
 from tests.relay.papers import H14, H41, document, package
 from tests.rest.gateway import Gateway, gateway_of
@@ -198,10 +200,17 @@ def _papers() -> dict[str, tuple[DocumentEnvelope, str]]:
     }
 
 
+def _signed_pdf(axis: Installation) -> bytes:
+    authority, now = axis.settings.path("certs"), datetime.now(UTC)
+    seal = issue(authority, name="Văn phòng Chính phủ", now=now, kind=KeyKind.P256)
+    return sign_pdf(create_pdf("Quyết định"), *seal)
+
+
 def _carry(world: World, run: Any) -> None:
     axis = world.axis
     for name, (paper, system) in _papers().items():
-        signed = axis.sign(str(paper.sender.organ_id), package(paper))
+        body = package(paper, _signed_pdf(axis)) if name == "known" else package(paper)
+        signed = axis.sign(str(paper.sender.organ_id), body)
         ticket = run(axis.submit(signed, system=system))
         record = run(axis.verdict(ticket.package_id))
         assert record.accepted, record.refusal
@@ -223,6 +232,7 @@ def _tell(world: World) -> None:
     for step in (Event.FETCH, Event.CONFIRM):
         order = StepRequest(delivery_id=mine.id, system_id="khac", step=step, why=None)
         take_steps(axis.engine, axis.sealer, [order], now=now)
+    check_all(axis)
     sequence_pending(axis.engine, axis.settings)
     Follower(engine=axis.engine, clock=lambda: now).round()
     key = axis.settings.path("certs")

@@ -44,7 +44,7 @@ class AttachmentGuard:
             AxisError: ``attachment.signature-rejected``: the settings refuse one of its PDF files.
             AxisError: with fault OUTAGE, if the scanner or the body store is unavailable.
         """
-        if not (admission.attachments or admission.parts):
+        if not self._needs_inspection(admission, policy):
             return admission
         detached = {part.content_id for part in admission.parts}
         contents = AttachmentContents(self._bodies, lambda: body, detached)
@@ -59,6 +59,12 @@ class AttachmentGuard:
         if screened_all == admission.attachments:
             return admission
         return replace(admission, attachments=screened_all)
+
+    def _needs_inspection(self, admission: Admission, policy: QuarantinePolicy) -> bool:
+        """Return False for the usual package, to which nothing can be added here."""
+        if admission.parts or self._scanner is not None or self._settings.reject:
+            return True
+        return any(policy.apply(item) is not item for item in admission.attachments)
 
     def _screen_detached(self, part: Part) -> ScreenedAttachment:
         head = b""

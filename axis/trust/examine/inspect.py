@@ -108,6 +108,7 @@ def _steps(body: bytes, limits: Limits, second_opinion: bool, types: Types) -> S
             weak = _weak(body, package)
         except AxisError as error:
             signature = _choose_cause(signature, error)
+    yield
     # 4. The attachments, for executable content.
     return Inspection(
         envelope=package.envelope,

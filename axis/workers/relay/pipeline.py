@@ -34,6 +34,7 @@ from axis.broker.publisher import Publisher
 from axis.broker.topology import DELIVERY_EXCHANGE, INTAKE_QUEUE, later_queue, system_queue
 from axis.delivery.admission.admit import NO_PARTS
 from axis.delivery.lanes import Lane
+from axis.delivery.quarantine import QuarantinePolicy
 from axis.errors import AxisError, Fault
 from axis.ledger.entry import Sealer
 from axis.services.inspection.guard import AttachmentGuard
@@ -211,6 +212,7 @@ class Pipeline:
             brought = parts_for(self.engine, asking, now=now)
         except AxisError as error:
             return [error for _ in notices]
+        policy = self.guard.choose_policy(reference.blocked, is_upgraded=reference.is_upgraded)
         with stages.stage("judge"):
             for place, notice in enumerate(notices):
                 if place not in answers:
@@ -218,16 +220,15 @@ class Pipeline:
                     judged = judge(
                         notice, examined.get(place), reference, now=self.clock(), parts=parts
                     )
-                    answers[place] = self._screen(judged, bodies.get(place, b""), reference)
+                    answers[place] = self._screen(judged, bodies.get(place, b""), policy)
         return [answers[place] for place in range(len(notices))]
 
     def _screen(
-        self, judged: ValidatedPackage, body: bytes, reference: Reference
+        self, judged: ValidatedPackage, body: bytes, policy: QuarantinePolicy
     ) -> ValidatedPackage | AxisError:
         """Complete the screening of an admitted package's attachments."""
         if judged.admission is None:
             return judged
-        policy = self.guard.choose_policy(reference.blocked, is_upgraded=reference.is_upgraded)
         try:
             admission = self.guard.inspect(judged.admission, body, judged.notice.system_id, policy)
         except AxisError as error:
