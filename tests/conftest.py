@@ -38,16 +38,19 @@ from typing import Any
 import pytest
 import sqlalchemy as sa
 
-from axis.operations.doctor.places import LOSES, file_system_of
+from adapters.tools.servers.postgresql import PrivatePostgreSQL
+from axis.operations.doctor.disks import LOSES, file_system_of
+from axis.operations.embedded.errors import NoPostgreSQLError, NoRabbitMQError
+from axis.operations.embedded.lease import is_kept, wait_until_gone
+from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
+from axis.operations.embedded.server import PrivateServer
 from axis.store.engine import open_engine
 from axis.store.migrate import upgrade
-from axis.testing.sandbox.errors import NoPostgreSQLError, NoRabbitMQError
-from axis.testing.sandbox.lease import is_kept, wait_until_gone
-from axis.testing.sandbox.postgresql import PrivatePostgreSQL
-from axis.testing.sandbox.rabbitmq import PrivateRabbitMQ
-from axis.testing.sandbox.server import PrivateServer
+from tests.support.installation import axis, axis_on_postgresql
+from tests.support.passwords import cheap_passwords
+from tests.support.paths import CHECKOUT
 
-CHECKOUT = Path(__file__).parent.parent
+__all__ = ["axis", "axis_on_postgresql", "cheap_passwords"]
 
 #: Renamed, because the axis refuses unknown variables that start with AXIS_.
 os.environ["TEST_SHARED"] = (

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.output import json_option, say, show_object, show_rows
-from axis.commands.session import Session
+from axis.commands.support.output import json_option, say, show_object, show_rows
+from axis.commands.support.session import Session
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ def hub(session: Session) -> None:
       AXIS_HUB_PREFETCH=64 axis hub
     """
     from adapters.amqp.hub import work
-    from axis.workers.serve.begin import begin
+    from axis.workers.serve.startup import begin
 
     begin(session.settings, "hub")
     work(session.settings)
@@ -87,7 +87,7 @@ def provision(
     from adapters.amqp.topology import declare_queues
     from axis.broker.management import management_url
     from axis.broker.topology import account_of
-    from axis.services.key_files import write_key_file
+    from axis.services.installation.key_files import write_key_file
 
     if external and (rotate or password_file):
         raise click.UsageError("--external has no password")
@@ -146,7 +146,7 @@ def _show(
 def _demand_amqp(session: Session, system_id: str) -> None:
     """Check that the directory has the system as one that receives by AMQP."""
     from axis.directory.values import ReceivesBy
-    from axis.services.notices import way_of_system
+    from axis.services.deliveries.notices import way_of_system
 
     way = way_of_system(session.engine, system_id)
     if way is None:

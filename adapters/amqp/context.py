@@ -15,9 +15,9 @@ from axis.broker.topology import account_of
 from axis.delivery.values import Delivery, DeliveryWithBody
 from axis.errors import AxisError
 from axis.ledger.entry import Sealer
+from axis.services.deliveries.mailbox_batch import BodyRequest, StepRequest, find_bodies, take_steps
+from axis.services.installation.resources import open_bodies, open_checked_database, open_sealer
 from axis.services.ledger.receipts import ReceiptSource
-from axis.services.mailbox.batch import BodyRequest, StepRequest, find_bodies, take_steps
-from axis.services.opening import open_bodies, open_checked_database, open_sealer
 from axis.settings import Settings
 
 if TYPE_CHECKING:

@@ -27,10 +27,10 @@ from axis.broker.outage import pause
 from axis.broker.topology import declare_system_queues, system_queue
 from axis.delivery.lanes import Lane
 from axis.delivery.values import ListedDelivery
-from axis.services.notices import still_waiting
+from axis.services.deliveries.notices import still_waiting
 
 if TYPE_CHECKING:
-    from axis.store.parts import PackagePart
+    from axis.store.detached_attachments import PackagePart
 
 log = logging.getLogger(__name__)
 

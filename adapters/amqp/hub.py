@@ -21,9 +21,9 @@ from axis.broker.outage import outlast, pause
 from axis.broker.publisher import Publisher
 from axis.broker.topology import declare_topology
 from axis.directory.values import ReceivesBy
-from axis.services.intake.backpressure import Backpressure
-from axis.services.intake.ledger_health import LedgerHealth
-from axis.services.notices import DatabaseUnavailableError, systems_by
+from axis.services.deliveries.notices import DatabaseUnavailableError, systems_by
+from axis.services.packages.backpressure import Backpressure
+from axis.services.packages.ledger_health import LedgerHealth
 from axis.settings import Settings
 from axis.workers.process import run_until_signal
 

@@ -18,9 +18,9 @@ from axis.delivery.states import Event as Step
 from axis.delivery.states import State
 from axis.delivery.values import Delivery
 from axis.errors import AxisError, Fault
-from axis.services.mailbox.batch import BodyRequest, StepRequest
-from axis.services.notices import find_part
-from axis.services.submissions import read_receipt
+from axis.services.deliveries.mailbox_batch import BodyRequest, StepRequest
+from axis.services.deliveries.notices import find_part
+from axis.services.packages.submissions import read_receipt
 
 log = logging.getLogger(__name__)
 

@@ -17,9 +17,9 @@ from adapters.amqp.pending import Pending, add_pending
 from adapters.amqp.schemas import Reference, Refused
 from axis.broker.publisher import Publisher
 from axis.errors import AxisError, Fault
-from axis.services.intake import Ticket, submit
-from axis.services.intake.backpressure import Backpressure
-from axis.services.submissions import is_uploaded
+from axis.services.packages.backpressure import Backpressure
+from axis.services.packages.intake import Ticket, submit
+from axis.services.packages.submissions import is_uploaded
 
 log = logging.getLogger(__name__)
 

@@ -16,21 +16,15 @@ from aiormq.channel import Channel
 from adapters.amqp.context import HubContext
 from adapters.amqp.inbox import Inbox, ReceivedMessage
 from adapters.amqp.outbox import Outbox, why_of
-from adapters.amqp.pending import (
-    PENDING_QUEUE,
-    Pending,
-    add_pending,
-    encode_pending,
-    parse_pending,
-)
+from adapters.amqp.pending import PENDING_QUEUE, Pending, add_pending, encode_pending, parse_pending
 from adapters.amqp.schemas import Accepted, Event, Refused
 from adapters.amqp.session import run_until_one_ends
 from axis.broker.errors import PublishUnconfirmedError
 from axis.broker.publisher import Publisher
 from axis.delivery.values import Package
-from axis.services.intake.answer import may_change
-from axis.services.notices import DatabaseUnavailableError
-from axis.services.submissions import owed_answers, read_receipts, read_verdicts
+from axis.services.deliveries.notices import DatabaseUnavailableError
+from axis.services.packages.submissions import owed_answers, read_receipts, read_verdicts
+from axis.services.packages.waiting import may_change
 
 log = logging.getLogger(__name__)
 

@@ -16,6 +16,7 @@ import httpx
 from tenacity import AsyncRetrying
 
 from adapters.client import flows, ledger
+from adapters.client.digests import measure
 from adapters.client.exchange import (
     MOST_BYTES,
     PIECE,
@@ -31,18 +32,9 @@ from adapters.client.exchange import (
 )
 from adapters.client.files import id_of, part_file, path_of, pieces_of, reporter_of
 from adapters.client.flows import OfficePage
-from adapters.client.measuring import measure
 from adapters.client.setup import PROOF_WAIT_S, Setup, Words, retries, setup_of, until_signed
 from adapters.client.statuses import recall_package, status_package
-from adapters.client.values import (
-    Bounds,
-    Delivery,
-    Mailbox,
-    Receipt,
-    Received,
-    Stepped,
-    Submission,
-)
+from adapters.client.values import Bounds, Delivery, Mailbox, Receipt, Received, Stepped, Submission
 from axis.envelope.values import StatusCode, StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint

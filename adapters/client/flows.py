@@ -15,17 +15,13 @@ from uuid import UUID
 
 import msgspec
 
-from adapters.client.errors import (
-    NotAddressedError,
-    NotOursError,
-    ProblemError,
-    UnreachableError,
-)
+from adapters.client.digests import Measured
+from adapters.client.errors import NotAddressedError, NotOursError, ProblemError, UnreachableError
 from adapters.client.exchange import PIECE, Answer, Flow, Request, Sink, Source
 from adapters.client.ledger import LogKey, receipts
-from adapters.client.measuring import Measured
-from adapters.client.memory import Memory
 from adapters.client.problem import problem_of
+from adapters.client.redirection import STEPS, Instead
+from adapters.client.state import Memory
 from adapters.client.trust import Trust
 from adapters.client.values import (
     Bounds,
@@ -39,7 +35,6 @@ from adapters.client.values import (
     Stepped,
     Submission,
 )
-from adapters.client.vouched import STEPS, Instead
 from axis.delivery.reach import CONNECTION_CHECK
 from axis.errors import AxisError
 from axis.trust.attachments import AttachmentReport

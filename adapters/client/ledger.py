@@ -7,12 +7,9 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import Final
 
-from adapters.client.errors import (
-    NotYetSignedError,
-    ProblemError,
-)
+from adapters.client.errors import NotYetSignedError, ProblemError
 from adapters.client.exchange import Flow, Request
-from adapters.client.memory import Memory
+from adapters.client.state import Memory
 from adapters.client.values import Growth, Proofs, Receipt
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, parse_checkpoint, verify_checkpoint

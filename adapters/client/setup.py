@@ -26,7 +26,7 @@ from tenacity import (
 from adapters.client.errors import NotYetSignedError
 from adapters.client.exchange import BusyError, Request, may_help
 from adapters.client.ledger import LogKey
-from adapters.client.memory import BriefMemory, FolderMemory, Memory
+from adapters.client.state import BriefMemory, FolderMemory, Memory
 from adapters.client.trust import Trust
 from axis import __version__
 from axis.errors import AxisError

@@ -14,12 +14,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from adapters.client.errors import (
-    NotAddressedError,
-    NotOursError,
-)
+from adapters.client.errors import NotAddressedError, NotOursError
+from adapters.client.redirection import Instead, instead_of
 from adapters.client.values import Delivery
-from adapters.client.vouched import Instead, instead_of
 from axis.envelope.limits import Limits
 from axis.envelope.package import Types
 from axis.envelope.types.registry import shipped
@@ -27,7 +24,7 @@ from axis.envelope.values import DocumentEnvelope, Envelope
 from axis.errors import AxisError
 from axis.ledger.receipt import VerifiedReceipt
 from axis.trust.certificates import read_all, read_der
-from axis.trust.examine.inspect import Inspection, inspect
+from axis.trust.inspection.inspect import Inspection, inspect
 from axis.trust.material import Material, TrustFolder, load_material
 from axis.trust.path import check_validity, judge_of
 from axis.trust.policies import PathRules

@@ -12,7 +12,7 @@ from uuid import UUID
 import msgspec
 
 from adapters.client.problem import Wrong
-from adapters.client.vouched import Instead
+from adapters.client.redirection import Instead
 from axis.envelope.values import Envelope
 from axis.ledger.receipt import VerifiedReceipt
 from axis.trust.values import VerifiedSignature

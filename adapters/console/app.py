@@ -14,10 +14,11 @@ from typing import Final
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from adapters.console.answer import Answer, redirect
 from adapters.console.files import file_named
 from adapters.console.pages import PAGES, Page
 from adapters.console.render import refusal_page
+from adapters.console.request import Visit, cookies_of, fields_of, form_of
+from adapters.console.response import Answer, redirect
 from adapters.console.signin import (
     FORM_COOKIE,
     LANG_COOKIE,
@@ -25,18 +26,17 @@ from adapters.console.signin import (
     session_cookie,
     terms_of,
 )
-from adapters.console.tries import Tries
-from adapters.console.visit import Visit, cookies_of, fields_of, form_of
+from adapters.console.signin_limits import Tries
 from adapters.gateway.identity import client_address
 from adapters.gateway.installation import Installation
 from adapters.gateway.limits import Limits
 from adapters.gateway.refusals import as_refusal
 from axis.errors import AxisError, Fault, Lang
 from axis.ledger.entry import Sealer
-from axis.services.opening import open_sealer_if_readable
-from axis.services.people.readings import Look, record_look
-from axis.services.signin.errors import SessionOverError
-from axis.services.signin.sessions import demand_token, person_of
+from axis.services.accounts.access_log import Look, record_look
+from axis.services.accounts.errors import SessionOverError
+from axis.services.accounts.sessions import demand_token, person_of
+from axis.services.installation.resources import open_sealer_if_readable
 
 log = logging.getLogger(__name__)
 

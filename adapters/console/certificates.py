@@ -6,12 +6,12 @@ from datetime import timedelta
 from itertools import groupby
 from typing import Final
 
-from adapters.console.answer import Answer
 from adapters.console.naming import by_id, directory_of
 from adapters.console.render import page
-from adapters.console.visit import Visit
+from adapters.console.request import Visit
+from adapters.console.response import Answer
 from axis.delivery.workdays import VIETNAM
-from axis.services.certificates import list_certificates
+from axis.services.certificates.registry import list_certificates
 from axis.trust.certificates import holder_of
 from axis.trust.registry import RegisteredCertificate
 

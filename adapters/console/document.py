@@ -8,24 +8,24 @@ from dataclasses import dataclass
 from typing import Final
 from uuid import UUID
 
-from adapters.console.answer import Answer, file
+from adapters.console.labels import look_word, priority_word
 from adapters.console.naming import Named, by_code, directory_of, system_names
 from adapters.console.render import page
-from adapters.console.visit import Visit
-from adapters.console.words import look_word, priority_word
+from adapters.console.request import Visit
+from adapters.console.response import Answer, file
+from axis.delivery.progress import Sum, sum_up
 from axis.delivery.states import FINAL, State
-from axis.delivery.sums import Sum, sum_up
 from axis.delivery.values import Delivery
 from axis.formats.spelling import fold
+from axis.services.accounts.access_log import looks_at
+from axis.services.accounts.console_accounts import Kind
 from axis.services.ledger.checkpoints import newest_signature
 from axis.services.ledger.receipts import receipt_of_entry
-from axis.services.mending import possible_repairs
-from axis.services.people.readings import looks_at
-from axis.services.signin.accounts import Kind
-from axis.services.trace.gather import gather, visible_to
-from axis.services.trace.timeline import STATUSES, Chapter, Line, tell
-from axis.services.trace.unconfirmed import Lateness, lateness, reasons
-from axis.services.trace.waiting import Why
+from axis.services.packages.repair import possible_repairs
+from axis.services.search.trace.history import gather, visible_to
+from axis.services.search.trace.timeline import STATUSES, Chapter, Line, tell
+from axis.services.search.trace.unconfirmed import Lateness, lateness, reasons
+from axis.services.search.trace.waiting import Why
 from axis.trust.attachments import describe_signature, describe_status
 
 #: Addressees of a circular that are listed; the others are counted and shown on request.

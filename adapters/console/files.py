@@ -7,7 +7,7 @@ from functools import cache
 from importlib.resources import files
 from typing import Final
 
-from adapters.console.answer import Answer
+from adapters.console.response import Answer
 from axis.errors import AxisError
 
 #: Name in the URL → file, and media type.

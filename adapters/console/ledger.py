@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from adapters.console.answer import Answer
 from adapters.console.render import page
-from adapters.console.visit import Visit
+from adapters.console.request import Visit
+from adapters.console.response import Answer
 from axis.services.ledger.signing import origin_of
 from axis.services.ledger.status import ledger_status
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import NamedTuple
 
-from adapters.console.visit import Visit
+from adapters.console.request import Visit
 from axis.directory.snapshot import Directory
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from adapters.console.visit import Visit
+from adapters.console.request import Visit
 from axis.errors import Refusal
 
 

@@ -9,11 +9,11 @@ from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from typing import Final
 
-from adapters.console.answer import Answer
+from adapters.console.labels import word
 from adapters.console.naming import Named, by_id, directory_of, system_names
 from adapters.console.render import day, page
-from adapters.console.visit import Visit
-from adapters.console.words import word
+from adapters.console.request import Visit
+from adapters.console.response import Answer
 from axis.delivery.workdays import VIETNAM
 from axis.directory.errors import OfficeUnknownError
 from axis.directory.records import Fact, Record, office_at, standing_at
@@ -41,8 +41,8 @@ from axis.directory.values import (
     parse_moment,
 )
 from axis.errors import AxisError, Lang
-from axis.services.offices.reading import office_history
-from axis.services.reports.places import place_of
+from axis.services.offices.queries import office_history
+from axis.services.reports.locations import place_of
 
 #: Offices and successions on a page.
 SHOWN: Final = 200

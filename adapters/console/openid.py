@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import Final
 
-from adapters.console.answer import Answer, redirect
+from adapters.console.request import Visit
+from adapters.console.response import Answer, redirect
 from adapters.console.signin import enter, local
-from adapters.console.visit import Visit
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
-from axis.services.signin import openid
-from axis.services.signin.accounts import openid_account
-from axis.workers.serve.prepare import console_url
+from axis.services.accounts import openid
+from axis.services.accounts.console_accounts import openid_account
+from axis.services.installation.resources import console_url
 
 #: Cookie that identifies a pending sign-in when the browser returns, within ten minutes.
 COOKIE: Final = "axis-openid"

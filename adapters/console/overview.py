@@ -5,25 +5,25 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from adapters.console.answer import Answer, redirect
 from adapters.console.naming import by_id, directory_of
 from adapters.console.next_steps import NextStep, next_step
 from adapters.console.render import page
+from adapters.console.request import Visit
+from adapters.console.response import Answer, redirect
 from adapters.console.totals import totals_of
-from adapters.console.visit import Visit
 from axis.delivery.lanes import Lane
 from axis.delivery.workdays import VIETNAM, Workdays
 from axis.directory.values import Level
 from axis.errors import Fault, Refusal, catalogue
-from axis.services.dispatch.stuck import Filter
-from axis.services.dispatch.totals import By
-from axis.services.figures.traffic import Flow
-from axis.services.figures.traffic import overview as read_overview
-from axis.services.signin.accounts import Kind
+from axis.services.accounts.console_accounts import Kind
+from axis.services.deliveries.stuck import Filter
+from axis.services.deliveries.totals import By
+from axis.services.reports.statistics.traffic import Flow
+from axis.services.reports.statistics.traffic import overview as read_overview
 
 if TYPE_CHECKING:
     from axis.store.alarms import AlarmRecord
-    from axis.store.figures import Traffic
+    from axis.store.statistics import Traffic
 
 _MOST_ALARMS = 30
 _MOST_CAUSES = 10

@@ -21,9 +21,9 @@ from adapters.console import (
     stuck,
     systems,
 )
-from adapters.console.answer import Answer
-from adapters.console.visit import Visit
-from axis.services.signin.accounts import Kind
+from adapters.console.request import Visit
+from adapters.console.response import Answer
+from axis.services.accounts.console_accounts import Kind
 
 _GET: Final = frozenset({"GET", "HEAD"})
 _POST: Final = frozenset({"POST"})

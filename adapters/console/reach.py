@@ -7,17 +7,23 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from adapters.console.answer import Answer
 from adapters.console.naming import directory_of, system_names
 from adapters.console.provinces import TILES, Tile
 from adapters.console.render import page
-from adapters.console.visit import Visit
+from adapters.console.request import Visit
+from adapters.console.response import Answer
 from axis.delivery.reach import Reach
 from axis.directory.values import ContactFact
 from axis.errors import AxisError
-from axis.services.dispatch.contacts import contact_for
-from axis.services.reach import OfficeReach, ProvinceReach, Question, count_reach, list_reach
-from axis.services.reports.places import place_of
+from axis.services.deliveries.contacts import contact_for
+from axis.services.reports.locations import place_of
+from axis.services.systems.reachability import (
+    OfficeReach,
+    ProvinceReach,
+    Question,
+    count_reach,
+    list_reach,
+)
 
 #: Offices on a page.
 SHOWN: Final = 500

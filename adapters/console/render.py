@@ -13,18 +13,18 @@ from jinja2 import Environment, PackageLoader, StrictUndefined, pass_context
 from jinja2.runtime import Context
 from markupsafe import Markup, escape
 
-from adapters.console.answer import Answer
 from adapters.console.files import url_of
+from adapters.console.labels import level_word, word
 from adapters.console.next_steps import next_step, text_of
-from adapters.console.visit import Visit
-from adapters.console.words import level_word, word
+from adapters.console.request import Visit
+from adapters.console.response import Answer
 from adapters.gateway.refusals import shown, status_of
 from axis.delivery.workdays import VIETNAM
 from axis.errors import AxisError, Lang, Refusal
-from axis.formats.plain import host_of, visible
-from axis.services.signin.accounts import Kind
-from axis.services.signin.errors import SessionOverError
-from axis.services.signin.sessions import form_token
+from axis.formats.sanitizing import host_of, visible
+from axis.services.accounts.console_accounts import Kind
+from axis.services.accounts.errors import SessionOverError
+from axis.services.accounts.sessions import form_token
 
 #: The menu's pages in order: path, Vietnamese and English title, kinds of users.
 _ALL: Final = frozenset({Kind.OPERATOR, Kind.AUDITOR})

@@ -9,20 +9,20 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from typing import Final
 
-from adapters.console.answer import Answer
 from adapters.console.naming import Named, by_id, directory_of
 from adapters.console.render import UNITS, page
-from adapters.console.visit import Visit
+from adapters.console.request import Visit
+from adapters.console.response import Answer
 from axis.delivery.lanes import Lane
 from axis.delivery.workdays import VIETNAM
 from axis.directory.values import Level
 from axis.errors import AxisError
-from axis.services.figures.traffic import Flow, traffic_between
 from axis.services.reports.closing import closed
 from axis.services.reports.daily import DayReport
 from axis.services.reports.periods import Kind, period_of
 from axis.services.reports.scope import By, Scope
 from axis.services.reports.sheets import Sheet, day_sheet_of, shown
+from axis.services.reports.statistics.traffic import Flow, traffic_between
 
 MOST_DAYS: Final = 92
 OFFICES: Final = 20

@@ -8,13 +8,13 @@ import json
 from datetime import datetime
 from uuid import UUID
 
-from adapters.console.answer import Answer, redirect
 from adapters.console.naming import by_code, directory_of, system_names
 from adapters.console.render import page
-from adapters.console.visit import Visit
+from adapters.console.request import Visit
+from adapters.console.response import Answer, redirect
 from axis.errors import AxisError
-from axis.services.search.finding import Found, Place, Standing, Wanted, find, offices_like
-from axis.services.signin.accounts import Kind
+from axis.services.accounts.console_accounts import Kind
+from axis.services.search.queries import Found, Place, Standing, Wanted, find, offices_like
 
 ON_A_PAGE = 20
 

@@ -8,19 +8,16 @@ from typing import TYPE_CHECKING, Any, Final
 
 from starlette.types import Scope
 
-from adapters.console.answer import Answer, redirect
 from adapters.console.render import page, token_of
-from adapters.console.visit import Visit
+from adapters.console.request import Visit
+from adapters.console.response import Answer, redirect
 from adapters.gateway.refusals import as_refusal, status_of
 from axis.errors import AxisError
-from axis.services.key_files import read_key_file
-from axis.services.signin.accounts import change_password, prove
-from axis.services.signin.errors import (
-    PasswordWeakError,
-    SigninDeniedError,
-)
-from axis.services.signin.passwords import LEAST
-from axis.services.signin.sessions import Terms, begin_session, sign_out
+from axis.services.accounts.console_accounts import change_password, prove
+from axis.services.accounts.errors import PasswordWeakError, SigninDeniedError
+from axis.services.accounts.passwords import LEAST
+from axis.services.accounts.sessions import Terms, begin_session, sign_out
+from axis.services.installation.key_files import read_key_file
 from axis.settings import Settings
 
 if TYPE_CHECKING:

@@ -13,13 +13,13 @@ from datetime import timedelta
 from typing import Final
 from uuid import UUID, uuid4
 
-from adapters.console.answer import Answer, file
 from adapters.console.document import Addressee
+from adapters.console.labels import act_word
 from adapters.console.naming import Named, by_code, by_id, directory_of
 from adapters.console.render import page, short
+from adapters.console.request import Visit, uuid_of
+from adapters.console.response import Answer, file
 from adapters.console.totals import chosen_fields, totals_of
-from adapters.console.visit import Visit, uuid_of
-from adapters.console.words import act_word
 from axis.delivery.causes import CAUSES, WAITING
 from axis.delivery.states import State
 from axis.directory.errors import OfficeUnknownError
@@ -27,9 +27,12 @@ from axis.directory.values import VIETNAM
 from axis.errors import AxisError
 from axis.formats.spelling import fold
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv
-from axis.services.dispatch.acts import Act, Order, perform
-from axis.services.dispatch.contacts import WaitingOffice, waiting_offices
-from axis.services.dispatch.stuck import (
+from axis.services.accounts.admin_actions import Order as Duty
+from axis.services.accounts.admin_actions import begin, demand
+from axis.services.accounts.console_accounts import Kind
+from axis.services.deliveries.actions import Act, Order, perform
+from axis.services.deliveries.contacts import WaitingOffice, waiting_offices
+from axis.services.deliveries.stuck import (
     Filter,
     Found,
     demand_address,
@@ -39,15 +42,12 @@ from axis.services.dispatch.stuck import (
     list_stuck,
     polling_systems,
 )
-from axis.services.dispatch.totals import By, offices_below
-from axis.services.people.acts import Order as Duty
-from axis.services.people.acts import begin, demand
-from axis.services.search.finding import offices_like
-from axis.services.signin.accounts import Kind
-from axis.services.systems import known_id
-from axis.services.trace.timeline import STATUSES
-from axis.services.trace.waiting import Why
-from axis.trust.duties import DUTIES, asks_for_two
+from axis.services.deliveries.totals import By, offices_below
+from axis.services.search.queries import offices_like
+from axis.services.search.trace.timeline import STATUSES
+from axis.services.search.trace.waiting import Why
+from axis.services.systems.registry import known_id
+from axis.trust.roles import DUTIES, asks_for_two
 
 #: Deliveries on the page, the most that can be marked there, and the most in one action.
 ON_A_PAGE: Final = 100

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from adapters.console.answer import Answer
 from adapters.console.naming import directory_of
 from adapters.console.render import page
-from adapters.console.visit import Visit
+from adapters.console.request import Visit
+from adapters.console.response import Answer
 from axis.delivery.reach import Reach
-from axis.services.reach import reach_of_system
-from axis.services.systems import SystemStatus, list_systems
+from axis.services.systems.reachability import reach_of_system
+from axis.services.systems.registry import SystemStatus, list_systems
 
 
 def systems(visit: Visit) -> Answer:

@@ -6,11 +6,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from adapters.console.naming import directory_of
-from adapters.console.visit import Visit
+from adapters.console.request import Visit
 from axis.delivery.causes import Owner
-from axis.services.dispatch.acts import Act
-from axis.services.dispatch.stuck import Filter
-from axis.services.dispatch.totals import SET_ASIDE, By, Count, Group, count_stuck
+from axis.services.deliveries.actions import Act
+from axis.services.deliveries.stuck import Filter
+from axis.services.deliveries.totals import SET_ASIDE, By, Count, Group, count_stuck
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -12,11 +12,11 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from adapters.gateway.identity import client_address
 from adapters.gateway.installation import Installation
 from adapters.gateway.limits import Limits
-from adapters.gateway.reading import read_whole
+from adapters.gateway.request_body import read_whole
 from axis.errors import AxisError
-from axis.services.enrollment.renewal import renew
-from axis.services.enrollment.request import ValidRequest, fingerprint_of, read_request
-from axis.services.enrollment.steps import Collected, submit_request
+from axis.services.systems.enrollment.renewal import renew
+from axis.services.systems.enrollment.request import ValidRequest, fingerprint_of, read_request
+from axis.services.systems.enrollment.steps import Collected, submit_request
 from axis.settings import Settings
 from axis.structs import describe_json_error, ready
 from axis.trust.access.tokens import PREFIX as TOKEN_PREFIX

@@ -21,9 +21,9 @@ from axis.broker.notices import VerdictNotice, parse_notice
 from axis.broker.outage import jittered
 from axis.broker.publisher import Publisher
 from axis.broker.topology import declare_topology
-from axis.services.intake.backpressure import Backpressure
-from axis.services.intake.errors import IntakeBusyError
-from axis.services.intake.ledger_health import LedgerHealth
+from axis.services.packages.backpressure import Backpressure
+from axis.services.packages.errors import IntakeBusyError
+from axis.services.packages.ledger_health import LedgerHealth
 from axis.settings import Settings
 
 log = logging.getLogger(__name__)

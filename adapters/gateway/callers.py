@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from axis.directory.values import SystemState
 from axis.errors import AxisError
-from axis.services.cache import Cached
-from axis.services.credentials import SystemCredentials, load_credentials
+from axis.services.installation.cache import Cached
+from axis.services.systems.credentials import SystemCredentials, load_credentials
 from axis.trust.access.credentials import Credentials
 from axis.trust.access.sealing import open_secret
 from axis.trust.access.values import ALL_SCOPES, Caller, Proof

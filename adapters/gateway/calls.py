@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 from axis.delivery.reach import LastCall
 from axis.delivery.states import Event as Step
-from axis.services.calls import DatabaseUnavailableError, record_calls
+from axis.services.systems.calls import DatabaseUnavailableError, record_calls
 
 if TYPE_CHECKING:
     from sqlalchemy import Engine

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
 from axis.errors import AxisError
-from axis.services.connection_checks import waiting_checks
+from axis.services.systems.connection_checks import waiting_checks
 
 if TYPE_CHECKING:
     from sqlalchemy import Engine

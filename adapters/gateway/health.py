@@ -17,7 +17,7 @@ from adapters.gateway.identity import client_address
 from adapters.gateway.installation import Installation
 from adapters.gateway.limits import Limits
 from axis.errors import AxisError
-from axis.services.opening import ping_database
+from axis.services.installation.resources import ping_database
 
 #: How long (s) a result is cached, so that frequent polling causes no load.
 _FRESH_S: Final = 1.0

@@ -35,12 +35,8 @@ from axis.delivery.states import Event as Step
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery, Package
 from axis.errors import AxisError, Refusal
 from axis.ledger.entry import Sealer
-from axis.services.intake import Ticket, submit
-from axis.services.intake.answer import record_awaited
-from axis.services.intake.ledger_health import LedgerHealth
-from axis.services.key_files import read_key_file
-from axis.services.ledger.receipts import ReceiptPage, ReceiptSource, ReceiptsRequest, receipts_sent
-from axis.services.mailbox.batch import (
+from axis.services.certificates.trust_source import open_trust_source
+from axis.services.deliveries.mailbox_batch import (
     BodyRequest,
     ListRequest,
     StepRequest,
@@ -49,10 +45,14 @@ from axis.services.mailbox.batch import (
     newest_waiting,
     take_steps,
 )
+from axis.services.installation.key_files import read_key_file
+from axis.services.installation.resources import open_bodies, open_checked_database, open_sealer
+from axis.services.ledger.receipts import ReceiptPage, ReceiptSource, ReceiptsRequest, receipts_sent
 from axis.services.message_types.registry import cached_types
-from axis.services.opening import open_bodies, open_checked_database, open_sealer
-from axis.services.packages import Verdict, all_errors, load_verdicts
-from axis.services.trust_source import open_trust_source
+from axis.services.packages.intake import Ticket, submit
+from axis.services.packages.ledger_health import LedgerHealth
+from axis.services.packages.results import Verdict, all_errors, load_verdicts
+from axis.services.packages.waiting import record_awaited
 from axis.settings import Settings
 
 if TYPE_CHECKING:

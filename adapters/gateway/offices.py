@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from axis.directory.search import NameIndex
 from axis.directory.snapshot import Directory
-from axis.services.cache import Cached
-from axis.services.offices.reading import ChangedOffices, changed_offices, reload_offices
+from axis.services.installation.cache import Cached
+from axis.services.offices.queries import ChangedOffices, changed_offices, reload_offices
 
 if TYPE_CHECKING:
     from sqlalchemy import Engine

@@ -9,7 +9,6 @@ import ssl
 import sys
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager, suppress
-from importlib import import_module
 from multiprocessing.synchronize import Event
 from typing import Final
 
@@ -17,10 +16,10 @@ import uvicorn
 from starlette.types import ASGIApp
 
 from adapters.gateway.apis import APIS
-from adapters.gateway.front import Front
-from adapters.gateway.guard import guarded
 from adapters.gateway.installation import Installation, open_installation
 from adapters.gateway.limits import Limits
+from adapters.gateway.protocol import guarded
+from adapters.gateway.router import Front
 from axis.errors import AxisError
 from axis.settings import GatewaySettings, Settings
 from axis.workers.process import run_until_signal
@@ -80,10 +79,10 @@ async def serving(
     """
     settings = installation.settings
     limits = Limits(settings.gateway)
-    made = {name: _make_api(name, installation, limits) for name in sorted(set(APIS.values()))}
+    made = {make: make(installation, limits) for make in dict.fromkeys(APIS.values())}
     if around is not None:
-        made = {name: around(app) for name, app in made.items()}
-    apis = {path: made[name] for path, name in APIS.items()}
+        made = {make: around(app) for make, app in made.items()}
+    apis = {path: made[make] for path, make in APIS.items()}
     async with (
         installation.running(),
         answering(settings, apis, ending=installation.arrivals.close) as url,
@@ -205,10 +204,3 @@ def _config(settings: Settings, app: ASGIApp) -> uvicorn.Config:
     if config.ssl is not None:
         config.ssl.minimum_version = ssl.TLSVersion.TLSv1_2
     return config
-
-
-def _make_api(name: str, installation: Installation, limits: Limits) -> ASGIApp:
-    module, _, attribute = name.partition(":")
-    make = getattr(import_module(module), attribute)
-    app: ASGIApp = make(installation, limits)
-    return app

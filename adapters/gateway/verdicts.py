@@ -13,8 +13,8 @@ from typing import Final
 from uuid import UUID
 
 from axis.errors import AxisError
-from axis.services.intake.answer import may_change
-from axis.services.packages import Verdict
+from axis.services.packages.results import Verdict
+from axis.services.packages.waiting import may_change
 
 log = logging.getLogger(__name__)
 

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.output import json_option, rows_option, say, show_object, show_rows
+from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
 
 if TYPE_CHECKING:
-    from axis.commands.session import Session
+    from axis.commands.support.session import Session
 
 
 @click.command
@@ -49,8 +49,8 @@ def add(
     """
     from pathlib import Path
 
+    from axis.services.accounts.os_account import account
     from axis.services.peers.links import Peer, add_peer
-    from axis.services.people.account import account
 
     peer = Peer(
         system_id=system_id,
@@ -136,7 +136,7 @@ def run(session: Session) -> None:
       AXIS_HOME=var/axis axis peer run
     """
     from adapters.peer.process import work
-    from axis.workers.serve.begin import begin
+    from axis.workers.serve.startup import begin
 
     begin(session.settings, "peers")
     work(session.settings)

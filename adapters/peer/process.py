@@ -18,14 +18,14 @@ from typing import TYPE_CHECKING, Final
 
 from adapters.client.asynchronous import AsyncClient
 from adapters.client.setup import Words
-from adapters.peer.back import Back
-from adapters.peer.onward import Onward
+from adapters.peer.forwarding import Onward
+from adapters.peer.progress import Back
 from axis.broker.outage import pause
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
 from axis.ledger.entry import Sealer
+from axis.services.installation.resources import open_bodies, open_database, open_sealer
 from axis.services.ledger.signing import origin_of
-from axis.services.opening import open_bodies, open_database, open_sealer
 from axis.services.peers.links import DatabaseUnavailableError, list_peers, record_contact
 from axis.settings import Settings
 from axis.workers.process import run_until_signal

@@ -5,10 +5,10 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final
 
-from adapters.rest.answer import Answer, as_json
-from adapters.rest.call import Call
 from adapters.rest.operation import Content, Operation
-from adapters.rest.shapes import Shape
+from adapters.rest.request import Call
+from adapters.rest.response import Answer, as_json
+from adapters.rest.schemas import Shape
 from axis import __version__
 from axis.errors import AxisError, catalogue
 

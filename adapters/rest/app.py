@@ -21,7 +21,6 @@ from adapters.rest import (
     about,
     attachments,
     offices,
-    parts,
     proofs,
     receiving,
     sending_table,
@@ -30,11 +29,12 @@ from adapters.rest import (
     types,
     uploads,
 )
-from adapters.rest.answer import Answer, as_json
-from adapters.rest.call import Call
-from adapters.rest.deprecation import LIST_PATH, Deprecations, going
+from adapters.rest import detached_attachments as parts
+from adapters.rest.deprecation import Deprecations, going
 from adapters.rest.openapi import document
-from adapters.rest.operation import Content, Operation
+from adapters.rest.operation import LIST_PATH, Content, Operation
+from adapters.rest.request import Call
+from adapters.rest.response import Answer, as_json
 from adapters.rest.sending import Submissions
 from axis.errors import AxisError
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import Final
 from uuid import UUID
 
-from adapters.rest.answer import Answer, as_json
-from adapters.rest.call import Call
 from adapters.rest.operation import Content, Operation
 from adapters.rest.receiving import own_delivery
+from adapters.rest.request import Call
+from adapters.rest.response import Answer, as_json
+from adapters.rest.schemas import Shape
 from adapters.rest.sending import own_package
-from adapters.rest.shapes import Shape
-from axis.services.inspection.reports import list_attachment_reports
+from axis.services.attachments.inspection.reports import list_attachment_reports
 from axis.trust.access.values import Scope
 from axis.trust.attachments import AttachmentReport
 

@@ -8,59 +8,16 @@ Policy: an operation is removed no earlier than two years after its first announ
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
-from datetime import UTC, date, datetime, time, timedelta
-from email.utils import format_datetime
-from typing import TYPE_CHECKING, Final
+from datetime import datetime
+from typing import Final
 
-from adapters.rest.shapes import Shape
+from adapters.rest.operation import Operation, _instant
+from adapters.rest.schemas import Shape
 
-if TYPE_CHECKING:
-    from adapters.rest.operation import Operation
-
-#: The shortest time between the first announcement and the removal.
-STAYS: Final = timedelta(days=2 * 365)
-#: Paths of the policy and of the list, below the API's prefix.
-LIST_PATH: Final = "/deprecations"
 POLICY: Final = (
     "Nothing is taken away from /v1 for two years after its answers first carried Deprecation "
     "(RFC 9745) and Sunset (RFC 8594). Fields and paths are added at any time."
 )
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Deprecation:
-    """The announcement that an operation will be removed."""
-
-    since: date  #: since when it is announced
-    sunset: date  #: from then on it may be removed
-    instead: str  #: path of its replacement below the API's prefix, such as ``/packages``
-
-    def __post_init__(self) -> None:
-        """Check the policy.
-
-        Raises:
-            ValueError: it would be removed too early.
-        """
-        if self.sunset - self.since < STAYS:
-            raise ValueError(f"gone on {self.sunset}, less than two years after {self.since}")
-
-    def build_headers(self, prefix: str) -> dict[str, str]:
-        """Return the headers to add to every answer of an axis that is published under a path."""
-        links = (
-            f'<{prefix}/v1{LIST_PATH}>; rel="deprecation"; type="application/json"',
-            f'<{prefix}/v1{self.instead}>; rel="successor-version"',
-        )
-        return {
-            "deprecation": f"@{int(_instant(self.since).timestamp())}",
-            "sunset": format_datetime(_instant(self.sunset), usegmt=True),
-            "link": ", ".join(links),
-        }
-
-    @property
-    def words(self) -> str:
-        """The text for the description."""
-        return f"Deprecated since {self.since}; gone from {self.sunset}. Use {self.instead}."
 
 
 class Going(Shape, frozen=True):
@@ -104,7 +61,3 @@ def going(operations: Iterable[Operation]) -> Deprecations:
             )
         ],
     )
-
-
-def _instant(day: date) -> datetime:
-    return datetime.combine(day, time(), UTC)

@@ -8,7 +8,7 @@ import hashlib
 import re
 from typing import Final
 
-from adapters.rest.call import Call
+from adapters.rest.request import Call
 from axis.errors import AxisError
 
 _KEY: Final = re.compile(r'[\x21\x23-\x7e]{1,255}|"[\x20\x21\x23-\x7e]{1,253}"', re.ASCII)

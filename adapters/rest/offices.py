@@ -11,10 +11,10 @@ from typing import Final
 import msgspec
 
 from adapters.gateway.offices import Listed
-from adapters.rest.answer import Answer, as_json, is_known
-from adapters.rest.call import Call
 from adapters.rest.operation import BYTES, Content, Operation, Parameter, flag, integer
-from adapters.rest.shapes import Shape
+from adapters.rest.request import Call
+from adapters.rest.response import Answer, as_json, is_known
+from adapters.rest.schemas import Shape
 from adapters.rest.types import accepts
 from axis.directory.errors import OfficeUnknownError, RecipientNotYetError, RecipientUnknownError
 from axis.directory.listing import Entry, entry_of, page_of

@@ -10,7 +10,7 @@ import msgspec
 
 from adapters.gateway.refusals import MEDIA_TYPE
 from adapters.rest.operation import Content, Operation, Parameter
-from adapters.rest.shapes import Problem
+from adapters.rest.schemas import Problem
 from axis import __version__
 
 _NAME: Final = re.compile(r"\{(\w+)(?::path)?\}")

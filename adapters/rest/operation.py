@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from datetime import UTC, date, datetime, time, timedelta
+from email.utils import format_datetime
+from typing import Any, Final
 
-from adapters.rest.answer import Answer
-from adapters.rest.call import Call
-from adapters.rest.deprecation import Deprecation
+from adapters.rest.request import Call
+from adapters.rest.response import Answer
 from axis.trust.access.values import Scope
 
 
@@ -69,3 +70,48 @@ def flag(name: str, meaning: str) -> Parameter:
 BYTES = "application/octet-stream"
 XML = "application/xml"
 EDXML = "application/vnd.edxml+xml"
+
+#: The shortest time between the first announcement and the removal.
+STAYS: Final = timedelta(days=2 * 365)
+
+#: Paths of the policy and of the list, below the API's prefix.
+LIST_PATH: Final = "/deprecations"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Deprecation:
+    """The announcement that an operation will be removed."""
+
+    since: date  #: since when it is announced
+    sunset: date  #: from then on it may be removed
+    instead: str  #: path of its replacement below the API's prefix, such as ``/packages``
+
+    def __post_init__(self) -> None:
+        """Check the policy.
+
+        Raises:
+            ValueError: it would be removed too early.
+        """
+        if self.sunset - self.since < STAYS:
+            raise ValueError(f"gone on {self.sunset}, less than two years after {self.since}")
+
+    def build_headers(self, prefix: str) -> dict[str, str]:
+        """Return the headers to add to every answer of an axis that is published under a path."""
+        links = (
+            f'<{prefix}/v1{LIST_PATH}>; rel="deprecation"; type="application/json"',
+            f'<{prefix}/v1{self.instead}>; rel="successor-version"',
+        )
+        return {
+            "deprecation": f"@{int(_instant(self.since).timestamp())}",
+            "sunset": format_datetime(_instant(self.sunset), usegmt=True),
+            "link": ", ".join(links),
+        }
+
+    @property
+    def words(self) -> str:
+        """The text for the description."""
+        return f"Deprecated since {self.since}; gone from {self.sunset}. Use {self.instead}."
+
+
+def _instant(day: date) -> datetime:
+    return datetime.combine(day, time(), UTC)

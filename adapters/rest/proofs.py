@@ -7,24 +7,20 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID
 
-from adapters.rest.answer import Answer, as_json, as_text
-from adapters.rest.call import Call
 from adapters.rest.operation import Content, Operation, integer
 from adapters.rest.receiving import own_delivery
+from adapters.rest.request import Call
+from adapters.rest.response import Answer, as_json, as_text
+from adapters.rest.schemas import Shape, Steps, steps_of
 from adapters.rest.sending import own_package
-from adapters.rest.shapes import Shape, Steps, steps_of
 from axis.errors import AxisError
 from axis.ledger.merkle import consistency_proof
 from axis.ledger.tiles import TileNodes
 from axis.services.ledger.checkpoints import newest_checkpoint, newest_log, newest_note
-from axis.services.ledger.receipts import (
-    ReceiptsRequest,
-    receipt_of_entry,
-    receipts_received,
-)
+from axis.services.ledger.receipts import ReceiptsRequest, receipt_of_entry, receipts_received
 from axis.services.ledger.signing import folder_of, signer_of
-from axis.services.trace.gather import gather_package
-from axis.services.trace.timeline import tell
+from axis.services.search.trace.history import gather_package
+from axis.services.search.trace.timeline import tell
 from axis.trust.access.values import Scope
 
 TEXT: Final = "text/plain"

@@ -10,13 +10,11 @@ from typing import Final
 from uuid import UUID
 
 from adapters.gateway.installation import Body
-from adapters.rest.answer import Answer, as_body, as_json, etag_of, is_known
-from adapters.rest.call import Call
 from adapters.rest.cursor import decode_seen, encode_seen
 from adapters.rest.operation import EDXML, Content, Operation, Parameter, integer
-from adapters.rest.sending import fault_of
-from adapters.rest.sending_table import BODY_ANSWERS
-from adapters.rest.shapes import (
+from adapters.rest.request import Call
+from adapters.rest.response import Answer, as_body, as_json, etag_of, is_known
+from adapters.rest.schemas import (
     Confirming,
     Delivery,
     Item,
@@ -27,6 +25,8 @@ from adapters.rest.shapes import (
     delivery_of,
     item_of,
 )
+from adapters.rest.sending import fault_of
+from adapters.rest.sending_table import BODY_ANSWERS
 from axis.delivery.lanes import Lane
 from axis.delivery.reach import CONNECTION_CHECK, check_id, is_check_id
 from axis.delivery.states import Event as Step
@@ -35,8 +35,8 @@ from axis.delivery.values import DeliveryWithBody, ListedDelivery
 from axis.directory.records import code_at
 from axis.directory.values import micros
 from axis.errors import AxisError
-from axis.services.mailbox import BodyMissingError
-from axis.services.mailbox.take import show_delivery, waiting_after
+from axis.services.deliveries import BodyMissingError
+from axis.services.deliveries.mailbox import show_delivery, waiting_after
 from axis.trust.access.values import Scope
 
 #: The most deliveries confirmed by one request.

@@ -11,21 +11,17 @@ from uuid import UUID
 import msgspec
 
 from adapters.gateway.refusals import describe, headers_of, problem
-from adapters.rest.answer import Answer, as_body, as_json, etag_of, is_known
-from adapters.rest.call import Call, digest_of
 from adapters.rest.cursor import decode_place, encode_place
-from adapters.rest.headers import (
-    ContentDigest,
-    idempotency_key_of,
-    relayed_of,
-    verdict_wait_s,
-)
+from adapters.rest.headers import ContentDigest, idempotency_key_of, relayed_of, verdict_wait_s
 from adapters.rest.operation import BYTES, EDXML, XML
-from adapters.rest.shapes import Fault, Package, PackageList, Steps, package_of, steps_of
+from adapters.rest.request import Call, digest_of
+from adapters.rest.response import Answer, as_body, as_json, etag_of, is_known
+from adapters.rest.schemas import Fault, Package, PackageList, Steps, package_of, steps_of
+from axis.delivery.ids import package_id_of
 from axis.errors import AxisError, Lang, Refusal
-from axis.services.intake import Ticket, package_id_of
 from axis.services.ledger.receipts import ReceiptsRequest
-from axis.services.packages import (
+from axis.services.packages.intake import Ticket
+from axis.services.packages.results import (
     AwaitedVerdict,
     Verdict,
     check_body_kept,
@@ -34,7 +30,7 @@ from axis.services.packages import (
     find_verdict,
     sent_packages,
 )
-from axis.services.trace.gather import find_failure_reasons
+from axis.services.search.trace.history import find_failure_reasons
 from axis.structs import ready
 
 log = logging.getLogger(__name__)
@@ -80,7 +76,7 @@ class Submissions:
 
         began, wants_receipts = call.now, call.prefers("receipts") is not None
         published = await installation.published() if wants_receipts else None
-        # 2. Store the bytes, publish the notice. Crashes: see axis/services/intake/submit.py.
+        # 2. Store the bytes, publish the notice. Crashes: see axis/services/packages/intake.py.
         async with self._turns:
             submitted = await installation.submit(
                 pieces(), system_id=caller.system_id, door=DOOR, admit=admit, relayed=relayed

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 from adapters.rest.operation import BYTES, EDXML, XML, Content, Operation, Parameter, flag, integer
+from adapters.rest.schemas import Package, PackageList, Problem
 from adapters.rest.sending import Submissions, body, sent, show
-from adapters.rest.shapes import Package, PackageList, Problem
 from axis.trust.access.values import Scope
 
 _ID: Final = {"package_id": "5d0c4f5e-0f0a-5d0e-9a44-1c7d0b5e2f10"}

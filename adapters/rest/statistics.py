@@ -5,15 +5,15 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import Final
 
-from adapters.rest.answer import Answer, as_json
-from adapters.rest.call import Call
 from adapters.rest.operation import Content, Operation, Parameter
-from adapters.rest.shapes import Shape
+from adapters.rest.request import Call
+from adapters.rest.response import Answer, as_json
+from adapters.rest.schemas import Shape
 from axis.errors import AxisError
 from axis.formats.days import add_clamped, is_whole_day
 from axis.formats.writing import BYTE_ORDER_MARK
-from axis.services.figures.feed import By, Row, as_csv, whole_hours
-from axis.services.figures.feed import statistics as count
+from axis.services.reports.statistics.feed import By, Row, as_csv, whole_hours
+from axis.services.reports.statistics.feed import statistics as count
 from axis.trust.access.values import Scope
 
 CSV: Final = "text/csv"

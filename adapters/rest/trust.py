@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from adapters.rest.answer import Answer, as_json
-from adapters.rest.call import Call, digest_of
 from adapters.rest.operation import Content, Operation, Parameter
+from adapters.rest.request import Call, digest_of
+from adapters.rest.response import Answer, as_json
 from axis.errors import AxisError
-from axis.services.trust_statement import build_statement, find_crl
+from axis.services.certificates.trust_statement import build_statement, find_crl
 from axis.trust.statement import SignedStatement
 
 _CRL: Final = "application/pkix-crl"

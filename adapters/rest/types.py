@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import Final
 
-from adapters.rest.answer import Answer, as_json
-from adapters.rest.call import Call
 from adapters.rest.operation import Content, Operation, Parameter
-from adapters.rest.shapes import Shape
+from adapters.rest.request import Call
+from adapters.rest.response import Answer, as_json
+from adapters.rest.schemas import Shape
 from axis.directory.snapshot import Directory
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.types.rules import Rules
-from axis.services.message_types.takers import declare
+from axis.services.message_types.subscribers import declare
 from axis.trust.access.values import Scope
 
 

@@ -8,10 +8,10 @@ import re
 from typing import Final
 from uuid import UUID
 
-from adapters.rest.answer import Answer, as_json, digest_field
-from adapters.rest.call import Call, digest_of
 from adapters.rest.operation import Content, Operation, Parameter
-from adapters.rest.shapes import Shape
+from adapters.rest.request import Call, digest_of
+from adapters.rest.response import Answer, as_json, digest_field
+from adapters.rest.schemas import Shape
 from axis.errors import AxisError
 from axis.services.attachments import (
     StoredPart,

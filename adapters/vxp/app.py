@@ -11,14 +11,14 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from adapters.gateway.installation import Installation
 from adapters.gateway.limits import Limits
 from adapters.gateway.refusals import as_refusal, headers_of, status_of
-from adapters.rest.answer import Answer
+from adapters.rest.response import Answer
 from adapters.vxp import offices, receiving, sending
-from adapters.vxp.answers import refused
 from adapters.vxp.axis_backend import AxisBackend
 from adapters.vxp.backend import Backend
 from adapters.vxp.codes import client_error
 from adapters.vxp.kinds import TYPES
 from adapters.vxp.request import Request
+from adapters.vxp.responses import refused
 from axis.errors import AxisError, Fault
 
 log = logging.getLogger(__name__)

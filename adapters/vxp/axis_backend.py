@@ -12,9 +12,9 @@ from starlette.types import Message, Scope
 from adapters.gateway.identity import client_address
 from adapters.gateway.installation import Installation
 from adapters.gateway.limits import Limits
-from adapters.rest.answer import Answer, as_body
-from adapters.rest.call import Call
 from adapters.rest.operation import EDXML
+from adapters.rest.request import Call
+from adapters.rest.response import Answer, as_body
 from adapters.vxp import directory
 from adapters.vxp.backend import (
     FAILED,
@@ -28,31 +28,31 @@ from adapters.vxp.backend import (
 )
 from adapters.vxp.codes import client_error
 from adapters.vxp.errors import PartsTooLargeError
+from adapters.vxp.inlining import as_whole, demand_fits
 from adapters.vxp.signature import Signed, verify
-from adapters.vxp.whole import as_whole, demand_fits
 from axis.delivery.lanes import Lane
 from axis.delivery.states import Event as Step
 from axis.delivery.values import DeliveryWithBody, ListedDelivery
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
-from axis.services.alarms import raise_alarm
-from axis.services.inspection.reports import list_attachment_reports
-from axis.services.intake.errors import set_aside_refusal
-from axis.services.mailbox import parts_of
-from axis.services.mailbox.take import count_waiting, deliveries_between, waiting_after
-from axis.services.packages import (
+from axis.services.attachments.inspection.reports import list_attachment_reports
+from axis.services.deliveries.detached_attachments import parts_of
+from axis.services.deliveries.mailbox import count_waiting, deliveries_between, waiting_after
+from axis.services.installation.alarms import raise_alarm
+from axis.services.packages.errors import set_aside_refusal
+from axis.services.packages.results import (
     Verdict,
     list_unjudged,
     load_verdicts,
     packages_between,
     sent_packages,
 )
-from axis.services.trace.gather import find_failure_reasons
+from axis.services.search.trace.history import find_failure_reasons
 from axis.trust.attachments import AttachmentReport, summarize_report
 
 if TYPE_CHECKING:
-    from axis.store.parts import PackagePart
-    from axis.store.unjudged import UnjudgedPackage
+    from axis.store.detached_attachments import PackagePart
+    from axis.store.pending_packages import UnjudgedPackage
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -125,7 +125,7 @@ class AxisBackend:
     async def submit(self, system_id: str, pieces: AsyncIterator[bytes]) -> SubmissionResult:
         """Accept a package, and wait some time for its verdict."""
         installation = self._installation
-        # 1. Store the bytes, publish the notice. Crashes: see axis/services/intake/submit.py.
+        # 1. Store the bytes, publish the notice. Crashes: see axis/services/packages/intake.py.
         counted = self._limits.charged(system_id, pieces)
         submitted = await installation.submit(counted, system_id=system_id, door=DOOR)
         package_id = submitted.ticket.package_id

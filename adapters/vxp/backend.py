@@ -15,7 +15,7 @@ from uuid import UUID
 
 from starlette.types import Scope
 
-from adapters.rest.answer import Answer
+from adapters.rest.response import Answer
 from adapters.vxp.codes import ClientError
 from adapters.vxp.signature import Signed
 from axis.delivery.states import State

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
 from typing import Any, Final
 
-from adapters.vxp.answers import time_text
+from adapters.vxp.responses import time_text
 from axis.directory.records import Record, code_at, in_force, name_at, office_at, standing_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import Scheme, State, micros, moment

@@ -10,10 +10,10 @@ from typing import Any, Final
 
 import msgspec
 
-from adapters.rest.answer import Answer
-from adapters.vxp.answers import accepted, listed
+from adapters.rest.response import Answer
 from adapters.vxp.backend import Rows
 from adapters.vxp.request import Request
+from adapters.vxp.responses import accepted, listed
 from axis.errors import AxisError
 from axis.structs import describe_json_error, ready
 

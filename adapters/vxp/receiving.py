@@ -8,14 +8,14 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import datetime
 from typing import Any, Final
 
-from adapters.rest.answer import Answer
 from adapters.rest.receiving import WHY_MOST
-from adapters.vxp.answers import DONE, JSON, Rows, accepted, listed, time_text
+from adapters.rest.response import Answer
 from adapters.vxp.backend import DeliveryResult, WaitingDelivery
 from adapters.vxp.codes import OK
 from adapters.vxp.kinds import word_of
 from adapters.vxp.listing import chosen
 from adapters.vxp.request import Request
+from adapters.vxp.responses import DONE, JSON, Rows, accepted, listed, time_text
 from adapters.vxp.sending import RECEIVED
 from axis.errors import AxisError
 

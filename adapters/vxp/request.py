@@ -10,7 +10,7 @@ from uuid import UUID
 
 from starlette.types import Receive, Scope
 
-from adapters.gateway.reading import length_of, read_pieces
+from adapters.gateway.request_body import length_of, read_pieces
 from adapters.vxp.backend import Backend
 from adapters.vxp.ids import parse_doc_id, write_doc_id
 from adapters.vxp.kinds import TYPES, USUAL
@@ -55,7 +55,7 @@ class Request:
         return length_of(self.scope)
 
     def pieces(self, *, limit: int) -> AsyncIterator[bytes]:
-        """Yield the body in pieces, see :func:`adapters.gateway.reading.read_pieces`."""
+        """Yield the body in pieces, see :func:`adapters.gateway.request_body.read_pieces`."""
         return read_pieces(
             self.scope, self.receive, limit=limit, patience_s=self.backend.bounds.body_s
         )

@@ -8,14 +8,14 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 from uuid import UUID
 
-from adapters.rest.answer import Answer
-from adapters.vxp.answers import Rows, accepted, listed, refused, time_text
+from adapters.rest.response import Answer
 from adapters.vxp.backend import RecipientState, SentPackage
 from adapters.vxp.codes import client_error
 from adapters.vxp.hashfile import FileOfBody
 from adapters.vxp.kinds import type_of, word_of
 from adapters.vxp.listing import chosen
 from adapters.vxp.request import Request
+from adapters.vxp.responses import Rows, accepted, listed, refused, time_text
 from axis.delivery.states import State
 from axis.errors import AxisError
 

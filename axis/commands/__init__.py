@@ -1,1 +1,1 @@
-"""The commands, one file per noun: parse arguments, call the code that decides, print results."""
+"""The command line: each command parses its arguments, calls a service and prints the result."""

@@ -10,9 +10,16 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from axis.commands.language import translate
-from axis.commands.output import json_option, rows_option, say, show_line, show_object, show_rows
-from axis.commands.session import Session
+from axis.commands.support.language import translate
+from axis.commands.support.output import (
+    json_option,
+    rows_option,
+    say,
+    show_line,
+    show_object,
+    show_rows,
+)
+from axis.commands.support.session import Session
 
 if TYPE_CHECKING:
     from axis.errors import Lang
@@ -60,8 +67,8 @@ def check(
       axis attachment check inbox/*.pdf --trust certs --skip-revocation --json
     """
     from axis.envelope.screening import FindingCode
-    from axis.services.inspection.pdf_process import PdfReaderProcess
-    from axis.services.inspection.reports import check_local_file
+    from axis.services.attachments.inspection.pdf_process import PdfReaderProcess
+    from axis.services.attachments.inspection.reports import check_local_file
     from axis.trust.material import load_material
     from axis.trust.pdf.validation import PdfValidator
 
@@ -125,8 +132,8 @@ def block(session: Session, sha256: str, why: str | None, yes: bool, as_json: bo
       axis attachment block "Chi thi.pdf"  # only lists
       axis attachment block "Chi thi.pdf" --why "malware, ticket 41" --yes --csv > call.csv
     """
-    from axis.services.inspection.quarantine import block_file, list_recipients
-    from axis.services.people.account import account
+    from axis.services.accounts.os_account import account
+    from axis.services.attachments.inspection.quarantine import block_file, list_recipients
 
     if yes and not why:
         raise click.UsageError(translate("--yes requires --why"))
@@ -181,7 +188,7 @@ def unblock(session: Session, sha256: str) -> None:
       axis attachment unblock "Chi thi.pdf" --why "false alarm"
       axis attachment unblock 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
     """
-    from axis.services.inspection.quarantine import unblock_file
+    from axis.services.attachments.inspection.quarantine import unblock_file
 
     unblock_file(session.engine, bytes.fromhex(sha256))
     say("the file is no longer blocked; axis stuck --cause quarantined lists what to release")
@@ -198,7 +205,7 @@ def blocked(session: Session, as_json: bool) -> None:
       axis attachment blocked
       axis attachment blocked --json
     """
-    from axis.services.inspection.quarantine import list_blocks
+    from axis.services.attachments.inspection.quarantine import list_blocks
 
     rows = [
         {"sha256": block.sha256.hex(), "at": block.at, "who": block.who, "why": block.why}

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.output import say
-from axis.commands.session import Session
+from axis.commands.support.output import say
+from axis.commands.support.session import Session
 
 
 @click.command
@@ -21,9 +21,9 @@ def clock(session: Session, once: bool) -> None:
     """
     import asyncio
 
-    from axis.services.opening import open_sealer
-    from axis.workers.clock.process import Clock, work
-    from axis.workers.serve.begin import begin
+    from axis.services.installation.resources import open_sealer
+    from axis.workers.scheduler.process import Clock, work
+    from axis.workers.serve.startup import begin
 
     settings = session.settings
     if not once:

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.language import translate
-from axis.commands.output import json_option, rows_option, say, show_object, show_rows
+from axis.commands.support.language import translate
+from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
 
 if TYPE_CHECKING:
-    from axis.commands.session import Session
-    from axis.services.signin.accounts import NewSecrets
+    from axis.commands.support.session import Session
+    from axis.services.accounts.console_accounts import NewSecrets
 
 _KINDS = click.Choice(["operator", "auditor", "viewer"])
 
@@ -40,8 +40,8 @@ def add(
       axis console account add hoa --role operator
       axis console account add lan --role viewer --office 000.00.00.H41 --why "văn thư tỉnh"
     """
-    from axis.services.people.account import account as account_of
-    from axis.services.signin.accounts import Kind, add_account
+    from axis.services.accounts.console_accounts import Kind, add_account
+    from axis.services.accounts.os_account import account as account_of
 
     if (kind == "viewer") != (office is not None):
         raise click.UsageError("--office goes with --role viewer, and with no other")
@@ -76,8 +76,8 @@ def list_(session: Session, as_json: bool) -> None:
       axis console account list
       axis console account list --json
     """
-    from axis.services.offices.reading import current_directory
-    from axis.services.signin.accounts import list_accounts
+    from axis.services.accounts.console_accounts import list_accounts
+    from axis.services.offices.queries import current_directory
 
     accounts = list_accounts(session.engine)
     codes: dict[str | None, str] = {}
@@ -119,8 +119,8 @@ def remove(session: Session, name: str, as_json: bool) -> None:
       axis console account remove hoa
       axis console account remove hoa --why "chuyển công tác" --json
     """
-    from axis.services.people.account import account as account_of
-    from axis.services.signin.accounts import close_account
+    from axis.services.accounts.console_accounts import close_account
+    from axis.services.accounts.os_account import account as account_of
 
     close_account(session.engine, name, by=account_of(), now=datetime.now(UTC))
     if as_json:
@@ -141,13 +141,13 @@ def reset(session: Session, name: str, as_json: bool) -> None:
       axis console account reset hoa
       axis console account reset hoa --why "mất điện thoại" --json
     """
-    from axis.services.signin.accounts import reset_account
+    from axis.services.accounts.console_accounts import reset_account
 
     _tell(session, reset_account(session.engine, name, key=_key(session)), as_json=as_json)
 
 
 def _key(session: Session) -> bytes:
-    from axis.services.key_files import read_key_file
+    from axis.services.installation.key_files import read_key_file
 
     return read_key_file(session.settings.path(session.settings.access.key))
 
@@ -157,8 +157,8 @@ def _tell(session: Session, given: NewSecrets, *, as_json: bool) -> None:
 
     import segno
 
-    from axis.services.signin.passwords import totp_uri
-    from axis.workers.serve.prepare import console_url
+    from axis.services.accounts.passwords import totp_uri
+    from axis.services.installation.resources import console_url
 
     settings = session.settings
     uri = totp_uri(given.totp, name=given.name, issuer=settings.console.name)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.output import say
-from axis.commands.session import Session
+from axis.commands.support.output import say
+from axis.commands.support.session import Session
 
 
 @click.command
@@ -21,9 +21,9 @@ def courier(session: Session, once: bool) -> None:
     """
     import asyncio
 
-    from axis.services.webhooks.keys import read_courier_key
-    from axis.workers.courier.process import Courier, work
-    from axis.workers.serve.begin import begin
+    from axis.services.systems.webhooks.keys import read_courier_key
+    from axis.workers.serve.startup import begin
+    from axis.workers.webhooks.process import Courier, work
 
     settings = session.settings
     if not once:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.output import json_option, say, show_object
-from axis.commands.session import Session
+from axis.commands.support.output import json_option, say, show_object
+from axis.commands.support.session import Session
 
 
 @click.command
@@ -18,7 +18,7 @@ def upgrade(session: Session) -> None:
       axis db upgrade
       AXIS_DATABASE_URL=postgresql://axis@db/axis axis db upgrade
     """
-    from axis.services.opening import upgrade_database
+    from axis.services.installation.resources import upgrade_database
 
     revision = upgrade_database(session.engine)
     say("the tables are at revision {revision}", revision=revision)
@@ -35,7 +35,7 @@ def check(session: Session, as_json: bool) -> None:
       axis db check
       axis db check --json
     """
-    from axis.services.opening import check_database
+    from axis.services.installation.resources import check_database
 
     revision = check_database(session.engine)
     if as_json:

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.language import translate
-from axis.commands.output import say, show_line, show_object, show_table
-from axis.commands.session import Session
+from axis.commands.support.language import translate
+from axis.commands.support.output import say, show_line, show_object, show_table
+from axis.commands.support.session import Session
 
 if TYPE_CHECKING:
     from axis.errors import AxisError, Lang
@@ -40,7 +40,7 @@ def doctor(
       axis doctor --json | jq '.checks[] | select(.verdict != "good")'
     """
     from axis.operations.doctor.checks import ALL
-    from axis.operations.doctor.examine import examine, worst
+    from axis.operations.doctor.runner import examine, worst
     from axis.operations.doctor.values import Verdict
 
     session: Session = context.obj

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.choosing import ENROLLMENT
-from axis.commands.credentials import instant_now
-from axis.commands.office import by_option
-from axis.commands.output import json_option, rows_option, say, show_object, show_rows
-from axis.commands.renamed import Renamed
-from axis.commands.session import Session
+from axis.commands.office.directory import by_option
+from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
+from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.selection import ENROLLMENT
+from axis.commands.support.session import Session
+from axis.commands.system.credentials import instant_now
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 
@@ -69,10 +69,10 @@ def new(
     """
     import tomli_w
 
-    from axis.commands.logs import newest_log, own_key
-    from axis.services.enrollment.steps import offer
-    from axis.services.key_files import replace_private
-    from axis.services.trust_source import open_trust_folder
+    from axis.commands.support.ledger_files import newest_log, own_key
+    from axis.services.certificates.trust_source import open_trust_folder
+    from axis.services.installation.key_files import replace_private
+    from axis.services.systems.enrollment.steps import offer
     from axis.trust.certificates import read_all
 
     settings, now = session.settings, instant_now()
@@ -125,8 +125,8 @@ def list_(session: Session, show_request: str | None, as_json: bool) -> None:
       axis enrollment list
       axis enrollment list --request 4f1c9a20b7d3 > office.csr
     """
-    from axis.services.enrollment.request import fingerprint_of
-    from axis.services.enrollment.steps import list_enrollments
+    from axis.services.systems.enrollment.request import fingerprint_of
+    from axis.services.systems.enrollment.steps import list_enrollments
 
     enrollments = list_enrollments(session.engine)
     if show_request is not None:
@@ -185,7 +185,7 @@ def approve(
       axis enrollment approve 4f1c9a20b7d3 --fingerprint 9c41-e2aa-07b1-55d0-f3c2
       axis enrollment approve 4f1c9a20b7d3 --fingerprint 9c41-e2aa-07b1-55d0-f3c2 --authority ca
     """
-    from axis.services.enrollment import steps
+    from axis.services.systems.enrollment import steps
     from axis.trust.certificates import read_one
     from axis.trust.pki import certify
 
@@ -250,7 +250,7 @@ def reject(session: Session, enrollment_id: str, why: str, recorded_by: str, as_
       axis enrollment reject 4f1c9a20b7d3 --why 'nobody at the office knows of it'
       axis enrollment reject 4f1c9a20b7d3 --why 'the laptop was stolen' --json
     """
-    from axis.services.enrollment import steps
+    from axis.services.systems.enrollment import steps
 
     certificate = steps.reject(
         session.engine, enrollment_id, why=why, by=recorded_by, now=instant_now()

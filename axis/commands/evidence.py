@@ -6,9 +6,16 @@ from pathlib import Path
 
 import click
 
-from axis.commands.output import json_option, say, show_line, show_object, tell, vietnam_time
-from axis.commands.renamed import Renamed
-from axis.commands.session import Session
+from axis.commands.support.output import (
+    json_option,
+    say,
+    show_line,
+    show_object,
+    tell,
+    vietnam_time,
+)
+from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.session import Session
 from axis.formats.bounded import read_file
 
 
@@ -35,7 +42,7 @@ def make(session: Session, document: str, out: Path) -> None:
     """
     from datetime import UTC, datetime
 
-    from axis.services.evidence.gather import make_evidence
+    from axis.services.audit.evidence.create import make_evidence
 
     engine = session.engine
     content = make_evidence(engine, session.settings, document, now=lambda: datetime.now(UTC))
@@ -69,9 +76,9 @@ def verify(
       axis evidence verify 7816.asice --key axis.vkey --seal 3f9a…
       axis evidence verify 7816.asice --key axis.vkey --tsa-roots tsa.pem --json
     """
-    from axis.commands.logs import read_keys
-    from axis.services.evidence.container import load_container
-    from axis.services.evidence.verify import verify_evidence
+    from axis.commands.support.ledger_files import read_keys
+    from axis.services.audit.evidence.container import load_container
+    from axis.services.audit.evidence.verify import verify_evidence
     from axis.trust.certificates import read_all
 
     evidence = verify_evidence(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.session import Session
+from axis.commands.support.session import Session
 
 
 @click.command
@@ -21,13 +21,12 @@ def gateway(session: Session, host: str | None, port: int | None) -> None:
     """
     import msgspec
 
-    from axis.workers.serve.begin import begin
-    from axis.workers.serve.supervise import serve_gateway
+    from axis.workers.serve.startup import begin
 
     settings = session.settings
     begin(settings, "gateway")
     gateway = settings.gateway
-    serve_gateway(
+    session.adapters.serve_gateway(
         msgspec.structs.replace(
             settings,
             gateway=msgspec.structs.replace(

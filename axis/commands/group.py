@@ -7,10 +7,10 @@ from pathlib import Path
 
 import click
 
-from axis.commands.lists import show_remarks, showing_problems
-from axis.commands.office import at_option, by_option, instant_of, span_of
-from axis.commands.output import json_option, rows_option, say, show_object, show_rows
-from axis.commands.session import Session
+from axis.commands.office.directory import at_option, by_option, instant_of, span_of
+from axis.commands.support.import_problems import show_remarks, showing_problems
+from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
+from axis.commands.support.session import Session
 
 
 @click.command("set")
@@ -51,7 +51,7 @@ def set_(
     """
     from axis.directory.codes import split_codes
     from axis.formats.reading import load_list
-    from axis.services.groups import read_members, set_group
+    from axis.services.offices.groups import read_members, set_group
 
     if list_ is not None:
         with showing_problems(session, as_json=as_json):
@@ -86,7 +86,7 @@ def list_(session: Session, as_json: bool) -> None:
       axis group list
       axis group list --json
     """
-    from axis.services.groups import list_groups
+    from axis.services.offices.groups import list_groups
 
     rows = [
         {"group_id": group.group_id, "name": group.name, "rule": group.rule, **span_of(group)}
@@ -109,7 +109,7 @@ def show(session: Session, group_id: str, at_text: str | None, as_json: bool) ->
       axis group show xa-phu-tho
       axis group show xa-phu-tho --at 2025-06-30 --json
     """
-    from axis.services.groups import list_members
+    from axis.services.offices.groups import list_members
 
     rows = [
         {"code": office.code, "name": office.name, "level": office.level, "id": office.office_id}

@@ -10,11 +10,11 @@ from uuid import UUID
 
 import click
 
-from axis.commands.choosing import DELIVERY, known_system
-from axis.commands.language import translate
-from axis.commands.output import json_option, rows_option, say, show_object, show_rows
-from axis.commands.renamed import Renamed
-from axis.commands.session import Session
+from axis.commands.support.language import translate
+from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
+from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.selection import DELIVERY, known_system
+from axis.commands.support.session import Session
 
 if TYPE_CHECKING:
     from axis.ledger.entry import Sealer
@@ -41,7 +41,7 @@ def inbox(session: Session, system_id: str, code: str | None, limit: int, as_jso
       axis inbox vpubnd-h49
       axis inbox vpubnd-h49 --office H49.12 --json
     """
-    from axis.services.mailbox.take import waiting, waiting_for_office
+    from axis.services.deliveries.mailbox import waiting, waiting_for_office
 
     engine, now = session.engine, datetime.now(UTC)
     if code:
@@ -125,8 +125,8 @@ def fetch(
     import hashlib
     from datetime import UTC, datetime
 
-    from axis.services.mailbox import fetch as take
-    from axis.services.opening import open_bodies, open_sealer
+    from axis.services.deliveries.mailbox import fetch as take
+    from axis.services.installation.resources import open_bodies, open_sealer
 
     settings = session.settings
     bodies = open_bodies(settings)
@@ -207,8 +207,8 @@ def confirm(
     """
     from datetime import UTC, datetime
 
-    from axis.services.mailbox import confirm as keep
-    from axis.services.opening import open_sealer
+    from axis.services.deliveries.mailbox import confirm as keep
+    from axis.services.installation.resources import open_sealer
 
     settings = session.settings
     engine = session.engine
@@ -242,7 +242,7 @@ def _take_parts(
     from datetime import UTC, datetime
 
     from axis.envelope.filenames import file_name
-    from axis.services.mailbox import fetch_part, parts
+    from axis.services.deliveries.detached_attachments import fetch_part, parts
 
     taken: list[dict[str, object]] = []
     listed = parts(session.engine, delivery_id=delivery_id, system_id=system_id)

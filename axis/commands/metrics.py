@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.session import Session
+from axis.commands.support.session import Session
 
 
 @click.command
@@ -21,7 +21,7 @@ def metrics(session: Session, host: str | None, port: int | None) -> None:
     """
     import msgspec
 
-    from axis.commands.output import say
+    from axis.commands.support.output import say
     from axis.workers.serve.metrics import work
 
     settings = session.settings

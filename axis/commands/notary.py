@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.output import say
-from axis.commands.session import Session
+from axis.commands.support.output import say
+from axis.commands.support.session import Session
 from axis.errors import AxisError
 
 
@@ -28,9 +28,9 @@ def _run(session: Session, *, once: bool) -> None:
     import signal
     import threading
 
-    from axis.services.opening import check_database
+    from axis.services.installation.resources import check_database
     from axis.workers.notary.process import run, sequence_pending
-    from axis.workers.serve.begin import begin
+    from axis.workers.serve.startup import begin
 
     engine = session.engine
     if once:

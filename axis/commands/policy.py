@@ -7,10 +7,10 @@ from typing import Any
 
 import click
 
-from axis.commands.language import translate
-from axis.commands.logs import show_fields
-from axis.commands.office import at_option, instant_of, parse_until
-from axis.commands.output import (
+from axis.commands.office.directory import at_option, instant_of, parse_until
+from axis.commands.support.language import translate
+from axis.commands.support.ledger_files import show_fields
+from axis.commands.support.output import (
     instant,
     json_option,
     rows_option,
@@ -19,8 +19,8 @@ from axis.commands.output import (
     show_rows,
     vietnam_time,
 )
-from axis.commands.renamed import reason_option
-from axis.commands.session import Session
+from axis.commands.support.renamed_options import reason_option
+from axis.commands.support.session import Session
 
 _TYPES = click.Choice(["new", "recall", "update", "replace", "status"])
 _SIGNING = click.Choice(["strict", "legacy-sha1", "legacy-unsigned"])
@@ -53,7 +53,7 @@ def check(
       axis policy check H49.12 G22 replace --at 2026-07-01 --json
     """
     from axis.delivery.admission.policy import MessageType
-    from axis.services.policies import check_policy
+    from axis.services.systems.policies import check_policy
 
     at = instant_of(at_text)
     rules = session.settings.policy.rules
@@ -104,7 +104,7 @@ def signing(
       axis policy signing old-eoffice legacy-sha1 --until 2026-12-31 --why "thay phần mềm"
       axis policy signing old-eoffice strict
     """
-    from axis.services.policies import set_signature_policy
+    from axis.services.systems.policies import set_signature_policy
     from axis.trust.registry import SignaturePolicy
 
     now = datetime.now(UTC)
@@ -133,7 +133,7 @@ def list_(session: Session, as_json: bool) -> None:
       axis policy list --json
     """
     from axis.delivery.admission.policy import parse_policy
-    from axis.services.policies import list_signature_policies
+    from axis.services.systems.policies import list_signature_policies
 
     now = datetime.now(UTC)
     rows: list[dict[str, Any]] = [

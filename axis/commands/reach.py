@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.choosing import known_system
-from axis.commands.language import translate
-from axis.commands.output import rows_option, say, show_rows
-from axis.commands.session import Session
+from axis.commands.support.language import translate
+from axis.commands.support.output import rows_option, say, show_rows
+from axis.commands.support.selection import known_system
+from axis.commands.support.session import Session
 
 if TYPE_CHECKING:
-    from axis.services.reach import Question
+    from axis.services.systems.reachability import Question
 
 #: The time that systems get to answer the checks of ``--now``, beyond their request for a mailbox.
 _SPARE_S = 30.0
@@ -51,7 +51,7 @@ def reach(
       axis reach --province H41
       axis reach --now --json
     """
-    from axis.services.reach import Question
+    from axis.services.systems.reachability import Question
 
     patience = _check(session) if check_now else None
     question = Question(clock=session.settings.clock, now=datetime.now(UTC), patience=patience)
@@ -59,7 +59,7 @@ def reach(
         _show_provinces(session, question, as_json=as_json)
         return
     from axis.delivery.reach import Reach
-    from axis.services.reach import list_reach
+    from axis.services.systems.reachability import list_reach
 
     found = list_reach(
         session.engine,
@@ -89,7 +89,7 @@ def _show_provinces(session: Session, question: Question, *, as_json: bool) -> N
     from collections import Counter
 
     from axis.delivery.reach import Reach
-    from axis.services.reach import count_reach
+    from axis.services.systems.reachability import count_reach
 
     provinces = count_reach(session.engine, question)
     all_ = Counter[Reach]()
@@ -120,7 +120,7 @@ def _show_provinces(session: Session, question: Question, *, as_json: bool) -> N
 
 def _check(session: Session) -> timedelta:
     """Check all systems, and wait for their answers; return the patience for what is missing."""
-    from axis.services.connection_checks import await_answers, check_all
+    from axis.services.systems.connection_checks import await_answers, check_all
 
     count = check_all(session.engine, now=datetime.now(UTC))
     say("{count} systems are to answer a connection check", count=count)

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import click
 
-from axis.commands.language import translate
-from axis.commands.output import (
+from axis.commands.support.language import translate
+from axis.commands.support.output import (
     json_option,
     rows_option,
     say,
@@ -17,8 +17,8 @@ from axis.commands.output import (
     show_rows,
     tell,
 )
-from axis.commands.renamed import Renamed
-from axis.commands.session import Session
+from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.session import Session
 from axis.errors import AxisError
 from axis.formats.bounded import read_file, read_package
 
@@ -109,7 +109,7 @@ def verify(
       axis receipt verify *.tlog-proof --key axis.vkey
       axis receipt verify proof.tlog-proof --key axis.vkey --body package.edxml --json
     """
-    from axis.commands.logs import read_keys
+    from axis.commands.support.ledger_files import read_keys
     from axis.errors import AxisError
     from axis.ledger.receipt import VerifiedReceipt, verify_about, verify_receipt
 

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import click
 
-from axis.commands.choosing import known_system
-from axis.commands.days import DAY
-from axis.commands.lists import show_remarks, showing_problems
-from axis.commands.output import rows_option, say, show_rows
-from axis.commands.renamed import Renamed
-from axis.commands.session import Session
+from axis.commands.support.dates import DAY
+from axis.commands.support.import_problems import show_remarks, showing_problems
+from axis.commands.support.output import rows_option, say, show_rows
+from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.selection import known_system
+from axis.commands.support.session import Session
 
 
 @click.command
@@ -49,7 +49,7 @@ def reconcile(
     """
     from axis.delivery.workdays import VIETNAM
     from axis.formats.reading import load_list
-    from axis.services.reconcile.compare import reconcile as compare
+    from axis.services.deliveries.reconciliation import reconcile as compare
 
     session: Session = context.obj
     with showing_problems(session, as_json=as_json):

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.language import translate
-from axis.commands.logs import progress_bar
-from axis.commands.output import json_option, say, show_object
-from axis.commands.session import Session
+from axis.commands.support.language import translate
+from axis.commands.support.ledger_files import progress_bar
+from axis.commands.support.output import json_option, say, show_object
+from axis.commands.support.session import Session
 
 
 @click.command
@@ -31,9 +31,9 @@ def requeue(context: click.Context, system_ids: tuple[str, ...], yes: bool, as_j
     import asyncio
     from datetime import UTC, datetime
 
-    from axis.services.dispatch.stuck import count_unconfirmed
-    from axis.workers.clock.requeue import requeue as rebuild
-    from axis.workers.clock.unjudged import Resubmission
+    from axis.services.deliveries.requeue import requeue as rebuild
+    from axis.services.deliveries.stuck import count_unconfirmed
+    from axis.services.packages.pending import Resubmission
 
     session: Session = context.obj
     settings, engine = session.settings, session.engine

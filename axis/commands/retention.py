@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.language import translate
-from axis.commands.logs import progress_bar
-from axis.commands.output import json_option, say, show_object
-from axis.commands.session import Session
+from axis.commands.support.language import translate
+from axis.commands.support.ledger_files import progress_bar
+from axis.commands.support.output import json_option, say, show_object
+from axis.commands.support.session import Session
 
 
 @click.command
@@ -29,8 +29,8 @@ def hold(
     """
     from datetime import UTC, datetime
 
-    from axis.services.opening import open_sealer
-    from axis.services.people.account import account
+    from axis.services.accounts.os_account import account
+    from axis.services.installation.resources import open_sealer
     from axis.services.retention.hold import hold as keep
     from axis.services.retention.hold import lift
 
@@ -71,9 +71,9 @@ def purge(session: Session, yes: bool, as_json: bool) -> None:
     """
     from datetime import UTC, datetime
 
-    from axis.services.attachments.collect import collect
-    from axis.services.opening import open_bodies, open_sealer
-    from axis.services.people.reading_days import count_old, purge_readings
+    from axis.services.accounts.access_log_days import count_old, purge_readings
+    from axis.services.attachments.cleanup import collect
+    from axis.services.installation.resources import open_bodies, open_sealer
     from axis.services.retention.purge import count_expired
     from axis.services.retention.purge import purge as remove
 

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from axis.commands.days import DAY
-from axis.commands.output import instant, rows_option, say, show_rows, vietnam_time
-from axis.commands.renamed import Renamed
+from axis.commands.support.dates import DAY
+from axis.commands.support.output import instant, rows_option, say, show_rows, vietnam_time
+from axis.commands.support.renamed_options import Renamed
 
 if TYPE_CHECKING:
-    from axis.commands.session import Session
-    from axis.services.search.finding import Listed
+    from axis.commands.support.session import Session
+    from axis.services.search.queries import Listed
 
 #: How long the clock process takes to index new documents, at most.
 _INDEXING_S: Final = 2.0
@@ -58,9 +58,9 @@ def search(
 
     from axis.delivery.workdays import VIETNAM
     from axis.directory.errors import OfficeUnknownError
-    from axis.services.search.filling import has_new_documents
-    from axis.services.search.finding import Standing, Wanted, find, offices_named
-    from axis.services.trace.summary import SUMS
+    from axis.services.search.indexing import has_new_documents
+    from axis.services.search.queries import Standing, Wanted, find, offices_named
+    from axis.services.search.trace.summary import SUMS
 
     session: Session = context.obj
     office_ids: tuple[str, ...] = ()

@@ -10,17 +10,17 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from axis.commands.choosing import known_system
-from axis.commands.files import refusal_of
-from axis.commands.output import json_option, say, show_object, show_refusal, tell
-from axis.commands.session import Session
+from axis.commands.support.files import refusal_of
+from axis.commands.support.output import json_option, say, show_object, show_refusal, tell
+from axis.commands.support.selection import known_system
+from axis.commands.support.session import Session
 from axis.errors import AxisError, Fault
 from axis.formats.bounded import read_package
 
 if TYPE_CHECKING:
     from axis.delivery.values import Package
     from axis.errors import Refusal
-    from axis.services.intake import Ticket
+    from axis.services.packages.intake import Ticket
 
 _PIECE: Final = 1024 * 1024
 
@@ -70,8 +70,8 @@ def send(
     """
     from datetime import UTC, datetime
 
-    from axis.services.intake.sending import send as send_packages
-    from axis.services.packages import all_errors
+    from axis.services.packages.results import all_errors
+    from axis.services.packages.sending import send as send_packages
 
     session: Session = context.obj
     settings = session.settings
@@ -215,7 +215,7 @@ def _store_attachments(
     from datetime import UTC, datetime
 
     from axis.services.attachments import store_part
-    from axis.services.opening import open_bodies
+    from axis.services.installation.resources import open_bodies
 
     also = sorted({name for body in packages for name, uri in _OTHERS.items() if uri in body})
     bodies = open_bodies(session.settings)
@@ -271,11 +271,12 @@ def _find_system(session: Session, body: bytes) -> str:
     """
     from datetime import UTC, datetime
 
-    from axis.envelope.limits import Limits, prescan
+    from axis.envelope.limits import Limits
+    from axis.envelope.prescan import prescan
     from axis.envelope.reader import read
     from axis.envelope.schema import validate
     from axis.envelope.tree import parse_tree
-    from axis.services.intake.sending import system_of_sender
+    from axis.services.packages.sending import system_of_sender
 
     prescan(body, Limits(package_bytes=session.settings.limits.package_bytes))
     tree = parse_tree(body)

@@ -10,11 +10,12 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from axis.commands.output import say
-from axis.commands.session import Session
+from axis.commands.support.output import say
+from axis.commands.support.session import Session
 
 if TYPE_CHECKING:
     from axis.settings import Settings
+    from axis.workers.serve.processes import AdapterProcesses
 
 #: How many ports from the default one upwards are tried.
 _PORTS: Final = 20
@@ -35,29 +36,23 @@ def serve(session: Session, private_broker: bool) -> None:
       axis serve
       AXIS_HOME=var/axis axis serve --private-broker
     """
-    import asyncio
     import multiprocessing
 
-    from axis.broker.errors import BusUnavailableError
-    from axis.services.opening import open_database
+    from axis.services.installation.resources import console_url, open_database
     from axis.settings import RUNNING
     from axis.workers.process import keep_files_private
-    from axis.workers.serve.begin import await_database, begin, check_queues
     from axis.workers.serve.logs import begin_logging
-    from axis.workers.serve.prepare import console_url, prepare, tell_commands
-    from axis.workers.serve.supervise import (
-        Supervisor,
-        check_gateway_address,
-        processes_of,
-        processes_on_demand,
-    )
+    from axis.workers.serve.prepare import prepare, tell_commands
+    from axis.workers.serve.processes import processes_of, processes_on_demand
+    from axis.workers.serve.startup import await_database, begin
+    from axis.workers.serve.supervise import Supervisor
 
     keep_files_private()
     stop = _told_to_stop()
     settings = session.settings_anew()
     if private_broker:
-        settings = _beside_other_programs(settings)
-    check_gateway_address(settings)
+        settings = _beside_other_programs(settings, session.adapters)
+    session.adapters.check_gateway_address(settings)
     settings = _with_free_ports(settings, session.lang)
     with ExitStack() as stack:
         if private_broker:
@@ -65,8 +60,7 @@ def serve(session: Session, private_broker: bool) -> None:
         begin_logging(settings.logs, "serve")
         await_database(settings, "serve", tables=False)
         prepare(settings)
-        with suppress(BusUnavailableError, TimeoutError):  # the processes wait for RabbitMQ
-            asyncio.run(check_queues(settings))
+        _check_queues_if_reachable(settings)
         config = tell_commands(settings) if private_broker else None
         if config is None:
             settings.path(RUNNING).unlink(missing_ok=True)
@@ -75,9 +69,9 @@ def serve(session: Session, private_broker: bool) -> None:
         listening = multiprocessing.get_context("spawn").Event()
         supervisor = Supervisor(
             settings,
-            processes_of(settings, listening=listening),
+            processes_of(settings, session.adapters, listening=listening),
             before=begin,
-            on_demand=partial(processes_on_demand, engine=engine),
+            on_demand=partial(processes_on_demand, adapters=session.adapters, engine=engine),
         )
         supervisor.start()
         stack.callback(supervisor.stop)
@@ -95,10 +89,21 @@ def serve(session: Session, private_broker: bool) -> None:
                 if config is not None:
                     say("use it with: AXIS_CONFIG={config} axis …", config=config)
             elif "gateway" not in supervisor.process_ids():
-                check_gateway_address(settings)
+                session.adapters.check_gateway_address(settings)
 
         supervisor.watch(stop, also=tell_address)
     say("stopped; nothing that was accepted is lost")
+
+
+def _check_queues_if_reachable(settings: Settings) -> None:
+    """Refuse unsafe queues now; if RabbitMQ is down, the processes wait for it."""
+    import asyncio
+
+    from axis.broker.errors import BusUnavailableError
+    from axis.workers.serve.startup import check_queues
+
+    with suppress(BusUnavailableError, TimeoutError):
+        asyncio.run(check_queues(settings))
 
 
 def _told_to_stop() -> threading.Event:
@@ -113,7 +118,7 @@ def _with_private_broker(settings: Settings, stack: ExitStack) -> Settings:
     """Start a RabbitMQ until the stack is closed, and return settings with its addresses."""
     import msgspec
 
-    from axis.testing.sandbox.rabbitmq import PrivateRabbitMQ
+    from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 
     say("starting RabbitMQ …")
     broker = stack.enter_context(PrivateRabbitMQ(settings.path("rabbitmq"), management=True))
@@ -124,7 +129,7 @@ def _with_private_broker(settings: Settings, stack: ExitStack) -> Settings:
     )
 
 
-def _beside_other_programs(settings: Settings) -> Settings:
+def _beside_other_programs(settings: Settings, adapters: AdapterProcesses) -> Settings:
     """Return settings with the next free port for the gateway if the default port is taken.
 
     A port that a person chose stays, and is refused if it is taken: others may rely on it.
@@ -133,7 +138,6 @@ def _beside_other_programs(settings: Settings) -> Settings:
 
     from axis.errors import AxisError
     from axis.settings import GatewaySettings
-    from axis.workers.serve.supervise import check_gateway_address
 
     usual = GatewaySettings().port
     if settings.gateway.port != usual:
@@ -142,7 +146,7 @@ def _beside_other_programs(settings: Settings) -> Settings:
         gateway = msgspec.structs.replace(settings.gateway, port=port)
         tried = msgspec.structs.replace(settings, gateway=gateway)
         with suppress(AxisError):
-            check_gateway_address(tried)
+            adapters.check_gateway_address(tried)
             if port != usual:
                 say("port {usual} is taken; the axis uses {port}", usual=usual, port=port)
             return tried
@@ -156,8 +160,8 @@ def _with_free_ports(settings: Settings, lang: str) -> Settings:
     """
     import msgspec
 
-    from axis.commands.output import show_refusal
-    from axis.testing.sandbox.ports import free_ports
+    from axis.commands.support.output import show_refusal
+    from axis.operations.embedded.ports import free_ports
     from axis.workers.serve.errors import MetricsAddressError
     from axis.workers.serve.metrics import check_address
 
@@ -189,7 +193,7 @@ def relay(session: Session, workers: int | None) -> None:
     import msgspec
 
     from axis.workers.relay.run import work
-    from axis.workers.serve.begin import begin
+    from axis.workers.serve.startup import begin
     from axis.workers.serve.supervise import Supervisor
 
     settings = session.settings

@@ -9,8 +9,8 @@ from uuid import UUID
 
 import click
 
-from axis.commands.language import translate
-from axis.commands.output import (
+from axis.commands.support.language import translate
+from axis.commands.support.output import (
     instant,
     json_option,
     paged,
@@ -20,15 +20,15 @@ from axis.commands.output import (
     show_object,
     vietnam_time,
 )
-from axis.commands.session import Session
+from axis.commands.support.session import Session
 
 if TYPE_CHECKING:
     from sqlalchemy import Engine
 
     from axis.delivery.values import Delivery, Package
     from axis.errors import Lang
-    from axis.services.trace.timeline import Chapter
-    from axis.services.trace.waiting import Why
+    from axis.services.search.trace.timeline import Chapter
+    from axis.services.search.trace.waiting import Why
 
 
 #: Addressees of a circular that are named for each reason.
@@ -55,8 +55,8 @@ def trace(session: Session, document: str, every: bool, as_json: bool) -> None:
       axis trace VPCP-2026-00127
       axis trace 000.00.00.G22,2015/09/30,7816/VPCP-TTĐT --json
     """
-    from axis.services.trace.gather import candidates, gather
-    from axis.services.trace.timeline import tell
+    from axis.services.search.trace.history import candidates, gather
+    from axis.services.search.trace.timeline import tell
 
     engine = session.engine
     if len(among := candidates(engine, document, stories=True)) > 1:
@@ -84,7 +84,7 @@ def _reasons(engine: Engine, deliveries: Sequence[Delivery], *, lang: Lang) -> M
 
     if all(delivery.state is State.CONFIRMED for delivery in deliveries):
         return {}  # without loading what explains the others
-    from axis.services.trace.unconfirmed import reasons
+    from axis.services.search.trace.unconfirmed import reasons
 
     return reasons(engine, deliveries, now=datetime.now(UTC), lang=lang)
 
@@ -92,7 +92,7 @@ def _reasons(engine: Engine, deliveries: Sequence[Delivery], *, lang: Lang) -> M
 def _tell(
     chapter: Chapter, out: TextIO, *, lang: Lang, name_of: Callable[[str], str], every: bool
 ) -> None:
-    from axis.services.trace.summary import is_summed_up, sum_up
+    from axis.services.search.trace.summary import is_summed_up, sum_up
     from axis.trust.attachments import describe_report
 
     package = chapter.package
@@ -129,8 +129,8 @@ def _tell_why(
     every: bool,
 ) -> None:
     """Print why addressees have not confirmed, and what to do; of a circular, by reason."""
-    from axis.services.trace.summary import is_summed_up
-    from axis.services.trace.unconfirmed import lateness
+    from axis.services.search.trace.summary import is_summed_up
+    from axis.services.search.trace.unconfirmed import lateness
 
     behind = [delivery for delivery in chapter.deliveries if delivery.id in why]
     if not behind:
@@ -164,7 +164,7 @@ def _tell_why(
 
 
 def _as_object(chapter: Chapter, why: Mapping[UUID, Why]) -> dict[str, object]:
-    from axis.delivery.sums import sum_up as sum_of_states
+    from axis.delivery.progress import sum_up as sum_of_states
 
     package = chapter.package
     return {
@@ -242,7 +242,7 @@ def _of_message(chapter: Chapter) -> dict[str, object]:
 
 def _refuse(engine: Engine, name: str, among: list[Package]) -> NoReturn:
     """List the documents that have this number, newest last, and refuse to choose one."""
-    from axis.services.trace.gather import MOST_NAMED, ambiguous
+    from axis.services.search.trace.history import MOST_NAMED, ambiguous
 
     newest = among[-MOST_NAMED:]
     names = _names(engine, {package.sender for package in newest if package.sender})
@@ -253,7 +253,7 @@ def _refuse(engine: Engine, name: str, among: list[Package]) -> NoReturn:
 
 
 def _names(engine: Engine, codes: set[str]) -> Callable[[str], str]:
-    from axis.services.trace.gather import office_names
+    from axis.services.search.trace.history import office_names
 
     names = office_names(engine, codes, at=datetime.now(UTC))
     return lambda code: f"{code} {names[code]}" if code in names else code

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.output import rows_option, say, show_object, show_rows
-from axis.commands.session import Session
+from axis.commands.support.output import rows_option, say, show_object, show_rows
+from axis.commands.support.session import Session
 
 
 @click.command
@@ -19,7 +19,7 @@ def init(session: Session) -> None:
       AXIS_WITNESS_NAME=witness.hanoi.gov.vn axis witness init
     """
     from axis.ledger.note import COSIGNATURE
-    from axis.services.key_files import make_notary_key, read_signer
+    from axis.services.installation.key_files import make_notary_key, read_signer
 
     settings = session.settings
     path = settings.path(settings.witness.key)
@@ -45,10 +45,10 @@ def serve(session: Session, host: str | None, port: int | None) -> None:
     import uvicorn
 
     from axis.ledger.note import COSIGNATURE, parse_verifier_key
-    from axis.services.key_files import read_signer
-    from axis.services.witness.app import make_app
-    from axis.services.witness.records import open_records
-    from axis.services.witness.witness import Witness
+    from axis.services.installation.key_files import read_signer
+    from axis.services.ledger.witness.app import make_app
+    from axis.services.ledger.witness.records import open_records
+    from axis.services.ledger.witness.witness import Witness
     from axis.workers.process import keep_files_private
 
     keep_files_private()
@@ -85,7 +85,7 @@ def list_(session: Session, as_json: bool) -> None:
       axis witness list
       axis witness list --json
     """
-    from axis.services.witness.records import list_followed, open_records
+    from axis.services.ledger.witness.records import list_followed, open_records
 
     settings = session.settings
     rows = [
@@ -105,7 +105,7 @@ def suspects(context: click.Context) -> None:
       axis witness suspects
       axis witness suspects > evidence.jsonl
     """
-    from axis.services.witness.records import list_contradictions, open_records
+    from axis.services.ledger.witness.records import list_contradictions, open_records
 
     settings = context.obj.settings
     found = list_contradictions(open_records(str(settings.path(settings.witness.records))))

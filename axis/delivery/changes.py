@@ -20,8 +20,8 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from uuid import UUID
 
-from axis.delivery.course import REFUSED, Kind
 from axis.delivery.documents import RECALL, Addressed, documents, narrow, reached
+from axis.delivery.status_rules import REFUSED, Kind
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType
 from axis.errors import AxisError
 

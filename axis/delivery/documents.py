@@ -15,8 +15,8 @@ from types import MappingProxyType
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.course import may_have
 from axis.delivery.states import FINAL, State
+from axis.delivery.status_rules import may_have
 
 RECALL: Final = 1  #: BussinessDocType of a recall
 UPDATE: Final = 2  #: BussinessDocType of an update

@@ -3,16 +3,6 @@
 from __future__ import annotations
 
 from enum import StrEnum
-from typing import Final
-
-#: The name of each Priority (0…4), in English and as printed on Vietnamese documents.
-PRIORITIES: Final = (
-    ("normal", "thường"),
-    ("urgent", "khẩn"),
-    ("very urgent", "thượng khẩn"),
-    ("express", "hỏa tốc"),
-    ("express at a set hour", "hỏa tốc hẹn giờ"),
-)
 
 
 class Lane(StrEnum):

@@ -1,7 +1,7 @@
 """The transport states of a delivery (one package for one office), as one transition table.
 
 What the receiving office does with the document (business statuses 01 … 16) is kept separately, in
-:mod:`axis.delivery.course`.
+:mod:`axis.delivery.status_rules`.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class Event(StrEnum):
     SEND_AGAIN = "send-again"  #: the sender has sent the same bytes again
 
 
-#: A system may confirm at any time what it has fetched (:func:`axis.services.dispatch.steps.move`
+#: A system may confirm at any time what it has fetched (:func:`axis.delivery.transitions.move`
 #: checks that it has), and a delivery that ended without handover reopens when the sender sends the
 #: package again.
 TRANSITIONS: Final[Mapping[State, Mapping[Event, State]]] = {

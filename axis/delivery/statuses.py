@@ -16,8 +16,8 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.course import ANSWERS, REFUSED, Effect, Outcome, Request, answer, follow
 from axis.delivery.documents import RECALL, Addressed, documents, narrow, reached
+from axis.delivery.status_rules import ANSWERS, REFUSED, Effect, Outcome, Request, answer, follow
 from axis.errors import AxisError
 
 #: Statuses that the document's sender reports; all others come from receivers.

@@ -16,20 +16,11 @@ from typing import Final
 
 from axis.directory.change import Change
 from axis.directory.codes import readings_of
+from axis.directory.column_names import expected, meant
 from axis.directory.errors import GroupUnknownError, OfficeUnknownError
 from axis.directory.records import in_force, office_at
 from axis.directory.snapshot import Directory
-from axis.directory.values import (
-    FOREVER,
-    GroupFact,
-    Kind,
-    Level,
-    MemberFact,
-    Office,
-    State,
-    micros,
-)
-from axis.directory.words import expected, meant
+from axis.directory.values import FOREVER, GroupFact, Kind, Level, MemberFact, Office, State, micros
 from axis.errors import AxisError
 
 _CONDITIONS: Final = ("below", "kind", "level")

@@ -12,13 +12,11 @@ from datetime import datetime
 from typing import Final
 
 from axis.directory.change import Change
+from axis.directory.code_matching import fold_forms, settle_codes, settle_parents
 from axis.directory.codes import other_form
-from axis.directory.errors import (
-    DirectoryRefusedError,
-)
+from axis.directory.errors import DirectoryRefusedError
 from axis.directory.office_rows import OfficeRow, office_key, read_offices, refuse_duplicates
 from axis.directory.records import Fact, Record, in_force, name_at, office_at
-from axis.directory.settling import fold_forms, settle_codes, settle_parents
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
     ALWAYS,

@@ -14,7 +14,7 @@
 ``email`` ``phone`` ``address``  how its people are reached
 ===============  ==================================================================================
 
-``axis.directory.words`` has what people call these columns and values in Vietnamese.
+``axis.directory.column_names`` has what people call these columns and values in Vietnamese.
 """
 
 from __future__ import annotations
@@ -26,17 +26,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from axis.directory.codes import scheme_of
-from axis.directory.values import (
-    ALWAYS,
-    FOREVER,
-    Kind,
-    Level,
-    Scheme,
-    State,
-    micros,
-    parse_moment,
-)
-from axis.directory.words import OFFICE_COLUMNS, choose
+from axis.directory.column_names import OFFICE_COLUMNS, choose
+from axis.directory.values import ALWAYS, FOREVER, Kind, Level, Scheme, State, micros, parse_moment
 from axis.formats.problems import Line, Problems
 from axis.formats.reading import Table, read_table
 

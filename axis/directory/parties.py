@@ -6,10 +6,10 @@ import hashlib
 from collections.abc import Sequence
 from typing import Any
 
-from axis.directory.acts import Act, Successor
 from axis.directory.codes import scheme_of
 from axis.directory.office_rows import office_key
 from axis.directory.records import Fact, Record, code_at, in_force, name_at, standing_at
+from axis.directory.reorganisations import Act, Successor
 from axis.directory.snapshot import Draft
 from axis.directory.values import (
     FOREVER,

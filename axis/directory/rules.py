@@ -8,10 +8,7 @@ from dataclasses import dataclass
 from msgspec import structs
 
 from axis.directory.change import Change
-from axis.directory.errors import (
-    DirectoryRefusedError,
-    OfficeUnknownError,
-)
+from axis.directory.errors import DirectoryRefusedError, OfficeUnknownError
 from axis.directory.parties import shown
 from axis.directory.records import Fact, in_force
 from axis.directory.resolution import holder_at, successors

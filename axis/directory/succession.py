@@ -16,14 +16,12 @@ from typing import Any
 
 from msgspec import structs
 
-from axis.directory.acts import Act, Successor, read_plan
 from axis.directory.change import Change
 from axis.directory.codes import scheme_of
-from axis.directory.errors import (
-    DirectoryRefusedError,
-)
+from axis.directory.errors import DirectoryRefusedError
 from axis.directory.parties import Parties, shown
 from axis.directory.records import Record, code_at, in_force, name_at, standing_at
+from axis.directory.reorganisations import Act, Successor, read_plan
 from axis.directory.snapshot import Directory, Draft
 from axis.directory.values import (
     ALWAYS,

@@ -9,9 +9,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from axis.directory.change import Change
-from axis.directory.errors import (
-    OfficeUnknownError,
-)
+from axis.directory.errors import OfficeUnknownError
 from axis.directory.records import Fact, Record, code_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import (

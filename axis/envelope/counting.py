@@ -11,16 +11,12 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pyexpat import ExpatError, ParserCreate, errors
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import Final, NoReturn
 
-from axis.envelope.errors import (
-    EnvelopeError,
-)
-from axis.envelope.shown import shown
+from axis.envelope.errors import EnvelopeError
+from axis.envelope.limits import Limits
+from axis.envelope.quoting import shown
 from axis.errors import Place
-
-if TYPE_CHECKING:
-    from axis.envelope.limits import Limits
 
 Ranges = tuple[tuple[int, int], ...]
 

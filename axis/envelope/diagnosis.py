@@ -16,7 +16,8 @@ from lxml import etree
 from axis.envelope import cardinality, rules, schema
 from axis.envelope.elements import Q
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import DEFAULT, Limits, Scan, prescan
+from axis.envelope.limits import DEFAULT, Limits
+from axis.envelope.prescan import Scan, prescan
 from axis.envelope.reader import read
 from axis.envelope.translation import MOST, Finding, refusal_of
 from axis.envelope.tree import parse_tree, path_of

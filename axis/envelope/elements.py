@@ -9,11 +9,9 @@ from typing import Any, Final, Protocol
 from lxml import etree
 
 from axis.envelope.dates import WrittenDate, WrittenTime, parse_date, parse_time
-from axis.envelope.errors import (
-    EnvelopeError,
-)
+from axis.envelope.errors import EnvelopeError
 from axis.envelope.fields import Fields
-from axis.envelope.shown import shown
+from axis.envelope.quoting import shown
 from axis.envelope.tree import EDXML, local_name, place_of
 
 Q: Final = f"{{{EDXML}}}"

@@ -9,17 +9,13 @@ it.
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import Final, NoReturn
 
 from axis.envelope import counting
-from axis.envelope.errors import (
-    EnvelopeError,
-)
-from axis.envelope.shown import shown
+from axis.envelope.counting import Ranges
+from axis.envelope.errors import EnvelopeError
+from axis.envelope.quoting import shown
 from axis.errors import Place
-
-if TYPE_CHECKING:
-    from axis.envelope.counting import Ranges
 
 #: The XML declaration of nearly every package.
 DECLARATION: Final = re.compile(

@@ -11,7 +11,8 @@ from lxml import etree
 from axis.envelope import rules, schema
 from axis.envelope.elements import Q
 from axis.envelope.errors import EnvelopeError, TypeUnknownError
-from axis.envelope.limits import DEFAULT, Limits, Scan, prescan
+from axis.envelope.limits import DEFAULT, Limits
+from axis.envelope.prescan import Scan, prescan
 from axis.envelope.reader import read
 from axis.envelope.skeleton import Skeleton
 from axis.envelope.tree import parse_tree

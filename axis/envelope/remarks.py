@@ -9,7 +9,7 @@ from typing import Final
 
 from lxml import etree
 
-from axis.envelope.shown import shown
+from axis.envelope.quoting import shown
 from axis.envelope.tree import place_of
 from axis.errors import Fact, Lang, Place
 

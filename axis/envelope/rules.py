@@ -15,11 +15,9 @@ from typing import Final
 from lxml import etree
 
 from axis.envelope.elements import Q, all_of
-from axis.envelope.errors import (
-    EnvelopeError,
-)
+from axis.envelope.errors import EnvelopeError
 from axis.envelope.limits import DEFAULT, Limits
-from axis.envelope.shown import shown
+from axis.envelope.quoting import shown
 from axis.envelope.tree import XMLDSIG, place_of
 from axis.envelope.values import BusinessType, DocumentEnvelope, Envelope, Message
 from axis.errors import Place

@@ -12,11 +12,9 @@ from typing import Any, Final
 from lxml import etree
 
 from axis.envelope.elements import Q, first
-from axis.envelope.errors import (
-    EnvelopeError,
-)
+from axis.envelope.errors import EnvelopeError
+from axis.envelope.quoting import shown
 from axis.envelope.reader import is_status
-from axis.envelope.shown import shown
 from axis.envelope.translation import translate
 from axis.envelope.tree import EDXML, MESSAGE, local_name, place_of
 from axis.envelope.vocabulary import Kind, schema_path

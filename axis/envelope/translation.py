@@ -15,10 +15,8 @@ from typing import Final
 from lxml import etree
 
 from axis.envelope.cardinality import MESSAGE_HEADER
-from axis.envelope.errors import (
-    EnvelopeError,
-)
-from axis.envelope.shown import shown
+from axis.envelope.errors import EnvelopeError
+from axis.envelope.quoting import shown
 from axis.envelope.tree import EDXML, local_name, path_of, place_of
 from axis.envelope.vocabulary import Kind, Type, vocabulary
 from axis.errors import Place

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from datetime import date
 from enum import IntEnum, StrEnum
-from typing import ClassVar
+from typing import ClassVar, Final
 
 import msgspec
 
@@ -363,3 +363,13 @@ Envelope = DocumentEnvelope | StatusEnvelope | Message
 def compose_document_id(organ_id: str, day: date, code: Code) -> DocumentId:
     """Return a DocumentId in the standard's format ``OrganId,yyyy/MM/dd,Number/Notation``."""
     return DocumentId(f"{organ_id},{day.year:04d}/{day.month:02d}/{day.day:02d},{code.sign}")
+
+
+#: The name of each Priority (0…4), in English and as printed on Vietnamese documents.
+PRIORITIES: Final = (
+    ("normal", "thường"),
+    ("urgent", "khẩn"),
+    ("very urgent", "thượng khẩn"),
+    ("express", "hỏa tốc"),
+    ("express at a set hour", "hỏa tốc hẹn giờ"),
+)

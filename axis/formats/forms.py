@@ -18,7 +18,8 @@ from typing import Any, Final, TypeVar
 import msgspec
 
 from axis.errors import AxisError, Fact, catalogue
-from axis.formats.kinds import kind_of
+from axis.formats.file_types import kind_of
+from axis.formats.numbers import THOUSANDS
 from axis.structs import ready
 
 T = TypeVar("T")
@@ -26,8 +27,6 @@ T = TypeVar("T")
 MOST_BYTES: Final = 1024 * 1024  #: the largest form or settings file
 #: A path of Windows in quotes, whose backslashes TOML and JSON would take for other signs.
 _WINDOWS_PATH: Final = re.compile(r'([=:\[{,]\s*)"((?:[A-Za-z]:|\\\\[\w.\-]+)\\(?!\\)[^"\n]*)"')
-#: In Vietnam this is a thousand, in TOML one.
-THOUSANDS: Final = re.compile(r"\b\d{1,3}\.\d{3}\b(?![.\w])")
 #: How files of Word and Excel begin.
 _OFFICE: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 #: Two e-mail addresses in one text.

@@ -19,7 +19,7 @@ from msgspec import inspect
 
 from axis.errors import AxisError, Fact
 from axis.formats.days import read_day
-from axis.formats.forms import THOUSANDS
+from axis.formats.numbers import THOUSANDS
 from axis.formats.old_fonts import CONVERSIONS, find_conversion, has_foreign_letters, is_unicode
 from axis.formats.spelling import comparable
 from axis.structs import described

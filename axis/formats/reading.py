@@ -17,10 +17,10 @@ from axis.errors import AxisError, Place, Refusal
 from axis.formats.bounded import read_file
 from axis.formats.days import has_month_first, is_ambiguous, read_day
 from axis.formats.lines import Header, Needed, read_lines, wrong_columns
-from axis.formats.packed import MOST_BYTES
 from axis.formats.problems import Line, Problems
 from axis.formats.sources import Source, open_list
 from axis.formats.spelling import fold, tidy
+from axis.formats.zipped import MOST_BYTES
 
 #: Rows in which the names of the columns are looked for.
 _TOP: Final = 40

@@ -13,8 +13,8 @@ from typing import Final
 from axis.errors import AxisError, Place, Refusal
 from axis.formats.decoding import UndecodableError, decode, line_of
 from axis.formats.letters import Letters
-from axis.formats.packed import unpack
 from axis.formats.workbooks import Rows, is_workbook, read_sheets
+from axis.formats.zipped import unpack
 
 _SEPARATORS: Final = (",", ";", "\t", "|")
 #: Excel's own way to name the separator.

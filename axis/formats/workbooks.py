@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from axis.errors import AxisError
-from axis.formats.kinds import kind_of
+from axis.formats.file_types import kind_of
 
 #: Unpacked bytes of all sheets, and of each other part, which is kept in memory.
 MOST_SHEETS: Final = 384 * 1024 * 1024

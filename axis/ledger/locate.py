@@ -10,8 +10,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from axis.errors import AxisError
-from axis.ledger.examine import Finding, Wrong
 from axis.ledger.merkle import levels_of, root_hash
+from axis.ledger.row_check import Finding, Wrong
 from axis.ledger.tiles import HEIGHT, WIDTH, Tile, TileNodes, Tiles, is_published, split_tile
 
 

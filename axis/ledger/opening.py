@@ -16,13 +16,7 @@ import msgspec
 
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
-from axis.ledger.commitments import (
-    COMMITMENTS,
-    SALT_SLICES,
-    commitment,
-    field_salt,
-    field_salts,
-)
+from axis.ledger.commitments import COMMITMENTS, SALT_SLICES, commitment, field_salt, field_salts
 from axis.ledger.entry import LEAF_FIELDS, VERSION, Leaf, parse_leaf
 from axis.structs import describe_json_error
 

@@ -1,1 +1,1 @@
-"""What users and processes do with documents, offices and records; one package per subject."""
+"""Application services, one package for each noun; only services open transactions."""

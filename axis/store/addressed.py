@@ -11,15 +11,15 @@ from uuid import UUID
 import msgspec
 import sqlalchemy as sa
 
-from axis.delivery.course import Kind
 from axis.delivery.documents import Addressed, is_numbered
 from axis.delivery.states import State
+from axis.delivery.status_rules import Kind
 from axis.formats.spelling import spellings
 from axis.ledger.entry import parse_leaf
 from axis.store.bulk import is_postgresql
 from axis.store.tables.delivery import DELIVERY, PACKAGE
+from axis.store.tables.delivery_tracking import CHANGE_REQUEST, UPDATE_WITHOUT_ORIGINAL
 from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_INBOX
-from axis.store.tables.life import CHANGE_REQUEST, UPDATE_WITHOUT_ORIGINAL
 
 #: Only so many of the newest packages with one DocumentId are read: some systems use one for all.
 MOST_PACKAGES: Final = 100

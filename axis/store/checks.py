@@ -11,12 +11,12 @@ import sqlalchemy as sa
 
 from axis.delivery.lanes import Lane
 from axis.delivery.states import State
-from axis.store.tables.courier import WEBHOOK_HEALTH
 from axis.store.tables.delivery import DELIVERY, PACKAGE
+from axis.store.tables.delivery_tracking import SYSTEM_HEALTH
+from axis.store.tables.detached_attachments import PART
 from axis.store.tables.directory import SYSTEM
 from axis.store.tables.ledger import INSERT_ONLY, LEDGER_CHECKPOINT, LEDGER_ENTRY, LEDGER_INBOX
-from axis.store.tables.life import SYSTEM_HEALTH
-from axis.store.tables.parts import PART
+from axis.store.tables.webhooks import WEBHOOK_HEALTH
 from axis.structs import ready
 
 

@@ -11,9 +11,9 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.backoff import LONGEST_WAIT
-from axis.delivery.course import REGISTERED
 from axis.delivery.lanes import Lane
 from axis.delivery.states import OPEN, State
+from axis.delivery.status_rules import REGISTERED
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery
 from axis.store.bulk import (
     MARK_OFFERED,
@@ -25,7 +25,7 @@ from axis.store.bulk import (
     rows_among,
 )
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.tables.life import BODY_PURGE, SCHEDULER_ROUND
+from axis.store.tables.delivery_tracking import BODY_PURGE, SCHEDULER_ROUND
 from axis.store.types import roles
 
 #: Open states as stored: OFFERED is stored as routed with ``offered_at``, which is in no index.

@@ -21,8 +21,8 @@ from axis.store.directory import holds
 from axis.store.packages import is_named
 from axis.store.systems import awaits_connection
 from axis.store.tables.delivery import DELIVERY, PACKAGE
+from axis.store.tables.delivery_tracking import OPERATOR_ACT, SYSTEM_HEALTH
 from axis.store.tables.directory import OFFICE_CODE, SYSTEM_OFFICE
-from axis.store.tables.life import OPERATOR_ACT, SYSTEM_HEALTH
 
 _SET_ASIDE = (State.HELD.value, State.PARKED.value)
 

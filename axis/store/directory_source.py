@@ -9,9 +9,7 @@ from datetime import datetime
 import sqlalchemy as sa
 
 from axis.directory.change import Change
-from axis.directory.errors import (
-    DirectoryRefusedError,
-)
+from axis.directory.errors import DirectoryRefusedError
 from axis.directory.records import name_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import CodeFact

@@ -29,7 +29,7 @@ from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
 from axis.store.tables.directory import DIRECTORY_VERSION
 from axis.store.tables.trust import TRUST_VERSION
 from axis.store.tables.types import TYPE_CHANGE
-from axis.trust.modes import close_to_others
+from axis.trust.file_modes import close_to_others
 
 #: A connection that was not used for so long is checked before its next use.
 RESTED_S: Final = 1.0

@@ -8,7 +8,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from axis.store.tables.courier import ENROLLMENT
+from axis.store.tables.webhooks import ENROLLMENT
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -17,7 +17,7 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.entry import LoggedEntry, SealedEntry
-from axis.ledger.examine import PlainRow, plain
+from axis.ledger.row_check import PlainRow, plain
 from axis.store.bulk import NewRows
 from axis.store.engine import transaction
 from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_HEAD, LEDGER_INBOX, LEDGER_NOTARY

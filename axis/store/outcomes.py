@@ -8,13 +8,13 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.course import REFUSED, STOPS, Outcome
 from axis.delivery.states import OVER, State
+from axis.delivery.status_rules import REFUSED, STOPS, Outcome
 from axis.delivery.values import Delivery
 from axis.store.deliveries import record_of
 from axis.store.peers import forget_relayed
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.tables.life import CHANGE_REQUEST
+from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.webhooks import forget_pushes
 
 

@@ -27,7 +27,7 @@ from axis.store.bulk import (
 )
 from axis.store.deliveries import UNFINISHED
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.tables.life import BODY_PURGE
+from axis.store.tables.delivery_tracking import BODY_PURGE
 from axis.store.tables.reports import DOCUMENT_ANSWER
 
 #: The columns of a new row; the others have their defaults.

@@ -14,12 +14,12 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.course import STOPS, Outcome
 from axis.delivery.states import OPEN, State
+from axis.delivery.status_rules import STOPS, Outcome
 from axis.delivery.values import Delivery
 from axis.store.deliveries import OPEN_VALUES, has_come, record_of
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.tables.life import CHANGE_REQUEST
+from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.peers import PEER, PEER_REFUSAL, PEER_RELAY
 
 

@@ -8,10 +8,10 @@ import sqlalchemy as sa
 
 from axis.formats.spelling import fold
 from axis.store.tables import METADATA
+from axis.store.tables.administrators import ADMINISTRATOR, READING
 from axis.store.tables.console import CONSOLE_ACCOUNT, CONSOLE_SESSION
+from axis.store.tables.delivery_tracking import REMINDER
 from axis.store.tables.directory import OFFICE_CONTACT
-from axis.store.tables.life import REMINDER
-from axis.store.tables.people import ADMINISTRATOR, READING
 from axis.store.tables.trust import CERTIFICATE
 
 #: The columns with the account itself; all others in which an account stands are :func:`_acts`.

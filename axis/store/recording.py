@@ -15,10 +15,10 @@ from axis.ledger.entry import SealedEntry
 from axis.store.attachments import add_archive_members, add_attachments, build_attachment_rows
 from axis.store.bulk import insert_together, is_postgresql
 from axis.store.deliveries import add_deliveries, new_deliveries
+from axis.store.detached_attachments import PackagePart, add_package_parts
 from axis.store.ledger import append, new_entries
 from axis.store.messages import MessageRecord, add_messages, add_stories
 from axis.store.packages import add_answers, add_packages, new_packages, replace_verdicts
-from axis.store.parts import PackagePart, add_package_parts
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -13,7 +13,7 @@ from axis.delivery.values import Delivery
 from axis.store.bulk import upsert
 from axis.store.deliveries import UNFINISHED, is_registered, record_of
 from axis.store.tables.delivery import DELIVERY
-from axis.store.tables.life import REMINDER
+from axis.store.tables.delivery_tracking import REMINDER
 
 
 def unreminded(

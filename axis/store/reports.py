@@ -11,16 +11,16 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.course import STOPS, Outcome
 from axis.delivery.lanes import Lane
 from axis.delivery.states import State
+from axis.delivery.status_rules import STOPS, Outcome
 from axis.store.bulk import upsert
 from axis.store.deliveries import UNFINISHED
-from axis.store.figures import EDGES, SLOWEST
+from axis.store.statistics import EDGES, SLOWEST
 from axis.store.tables.base import Instant
 from axis.store.tables.delivery import DELIVERY, PACKAGE
+from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.directory import DIRECTORY_CHANGE
-from axis.store.tables.life import CHANGE_REQUEST
 from axis.store.tables.reports import CLOSED_REPORT, DOCUMENT_ANSWER, REPORT_FILE
 from axis.store.types import roles
 

@@ -10,10 +10,10 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.course import STOPS, Kind, Outcome, Request
+from axis.delivery.status_rules import STOPS, Kind, Outcome, Request
 from axis.delivery.values import Delivery, Package
 from axis.store.bulk import is_postgresql
-from axis.store.tables.life import CHANGE_REQUEST, EARLY_RECALL
+from axis.store.tables.delivery_tracking import CHANGE_REQUEST, EARLY_RECALL
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -11,8 +11,8 @@ import sqlalchemy as sa
 
 from axis.store.deliveries import UNFINISHED
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.tables.life import BODY_PURGE, LEGAL_HOLD
-from axis.store.tables.parts import PART
+from axis.store.tables.delivery_tracking import BODY_PURGE, LEGAL_HOLD
+from axis.store.tables.detached_attachments import PART
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 
 from axis.store.bulk import upsert
 from axis.store.tables.trust import CERTIFICATE, OCSP_RESPONSE, REVOCATION_LIST, REVOCATION_VERSION
-from axis.trust.fetch_answers import VerifiedResponse
+from axis.trust.ocsp import VerifiedResponse
 
 # These statements are built once, because a relay may run them for every batch.
 _VERSIONS: Final = sa.select(REVOCATION_VERSION.c.crls, REVOCATION_VERSION.c.responses)

@@ -23,6 +23,7 @@ from axis.store.directory import holds, rows_of
 from axis.store.directory_changes import change_directory
 from axis.store.tables.access import SYSTEM_CALL
 from axis.store.tables.delivery import DELIVERY
+from axis.store.tables.delivery_tracking import SYSTEM_HEALTH
 from axis.store.tables.directory import (
     OFFICE_CODE,
     OFFICE_NAME,
@@ -30,7 +31,6 @@ from axis.store.tables.directory import (
     SYSTEM,
     SYSTEM_OFFICE,
 )
-from axis.store.tables.life import SYSTEM_HEALTH
 
 #: The times of the last call that prove that what the axis sends arrives.
 _NOTED: Final = ("fetched_at", "confirmed_at", "answered_at")

@@ -15,8 +15,8 @@ from axis.delivery.values import ListedDelivery
 from axis.store.bulk import upsert
 from axis.store.deliveries import OPEN_VALUES, has_come
 from axis.store.notifications import still_waiting
-from axis.store.tables.courier import WEBHOOK, WEBHOOK_HEALTH, WEBHOOK_PUSH
 from axis.store.tables.delivery import DELIVERY
+from axis.store.tables.webhooks import WEBHOOK, WEBHOOK_HEALTH, WEBHOOK_PUSH
 
 TOLD_LATELY: Final = timedelta(minutes=5)
 

@@ -18,13 +18,7 @@ from lxml import etree
 
 from axis.trust.algorithms import DIGEST_BYTES, Method
 from axis.trust.canonical import canonical
-from axis.trust.profile import (
-    Claim,
-    ReferenceClaim,
-    find_signature,
-    read_claim,
-    refuse_other_ids,
-)
+from axis.trust.profile import Claim, ReferenceClaim, find_signature, read_claim, refuse_other_ids
 from axis.trust.values import Shape
 
 _VALUE: Final = re.compile(

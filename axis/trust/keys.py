@@ -20,7 +20,7 @@ from cryptography.hazmat.primitives.serialization import (
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 from axis.trust.algorithms import describe_key
-from axis.trust.modes import others_may_open
+from axis.trust.file_modes import others_may_open
 from axis.trust.pem import name_of, read_armor
 
 PrivateKey: TypeAlias = rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey | ed25519.Ed25519PrivateKey

@@ -202,3 +202,14 @@ def _hash(kind: hashes.HashAlgorithm, data: bytes) -> bytes:
     hasher = hashes.Hash(kind)  # SHA-1 is acceptable: it only identifies the issuer here
     hasher.update(data)
     return hasher.finalize()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class VerifiedResponse:
+    """An authentic response about one certificate, ready to be stored."""
+
+    link: Link
+    der: bytes
+    this_update: datetime
+    next_update: datetime
+    refresh_at: datetime  #: when half of its validity has passed; at once if it states revoked

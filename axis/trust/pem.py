@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from axis.formats.decoding import UndecodableError, decode
-from axis.formats.kinds import kind_of
+from axis.formats.file_types import kind_of
 
 _LABEL: Final = re.compile(r"[-–—]{2,}[ \t]*(BEGIN|END) ([A-Z0-9 ]{1,40}?)[ \t]*[-–—]{2,}")
 _NO_BASE64: Final = re.compile(r"[^A-Za-z0-9+/=]+")

@@ -14,7 +14,7 @@ from copy import copy
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import lru_cache
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
@@ -29,9 +29,6 @@ from axis.trust.material import Material
 from axis.trust.names import NormalName, normal, normal_relative
 from axis.trust.ocsp import OcspAnswers
 from axis.trust.policies import PathRules
-
-if TYPE_CHECKING:
-    from axis.trust.path import PathJudge
 
 _ALL: Final = frozenset(x509.ReasonFlags) - {
     x509.ReasonFlags.unspecified,
@@ -84,10 +81,25 @@ class _State:
     unknown: AxisError | None = None  #: why the last list did not give the status
 
 
+class PathFinder(Protocol):
+    """Validates the path of a certificate that signed a CRL."""
+
+    def find(
+        self,
+        link: Link,
+        at: datetime,
+        rules: PathRules,
+        *,
+        anchor: Link | None = None,
+        busy: frozenset[bytes] = frozenset(),
+    ) -> object:
+        """Raise an :class:`AxisError` unless the certificate has a valid path."""
+
+
 class Revocation:
     """Revocation checks with the CRLs of one :class:`~axis.trust.material.Material`."""
 
-    def __init__(self, material: Material, paths: PathJudge) -> None:
+    def __init__(self, material: Material, paths: PathFinder) -> None:
         self._paths = paths
         self._authorities = paths.authorities
         self._lists: dict[NormalName, list[_List]] = {}
@@ -99,7 +111,7 @@ class Revocation:
         self.crls = {read.sha256: read.crl for read in usable}
         self.answers = OcspAnswers(material.answers, material.stored_answers)
 
-    def copy_for(self, paths: PathJudge) -> Revocation:
+    def copy_for(self, paths: PathFinder) -> Revocation:
         """Return the checks for a judge whose material differs only in its stored responses."""
         other = copy(self)
         other._paths = paths  # noqa: SLF001

@@ -20,7 +20,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from lxml import etree
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import prescan
+from axis.envelope.prescan import prescan
 from axis.envelope.tree import parse_tree
 from axis.errors import AxisError, Fact
 from axis.trust import algorithms as alg

@@ -22,7 +22,7 @@ from axis.formats.decoding import read_text
 from axis.trust import algorithms as alg
 from axis.trust.certificates import Certificate
 from axis.trust.errors import TokenUnavailableError
-from axis.trust.modes import others_may_open
+from axis.trust.file_modes import others_may_open
 from axis.trust.pin_guard import PinGuard
 from axis.trust.sign import Signer
 

@@ -72,7 +72,7 @@ def verify_forms(
             digest name.
 
     Returns:
-        The signature, and the input of :func:`axis.trust.second_reading.compare`.
+        The signature, and the input of :func:`axis.trust.second_verifier.compare`.
 
     Raises:
         AxisError: one of the ``signature.…`` codes, ``certificate.unreadable`` or

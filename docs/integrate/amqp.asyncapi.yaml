@@ -1,4 +1,4 @@
-# *Written from the code; renew with `.venv/bin/python tests/house/pages.py`.*
+# *Written from the code; renew with `.venv/bin/python -m tests.project.pages`.*
 asyncapi: 3.0.0
 info:
   title: 'Document interconnection axis: the AMQP door'

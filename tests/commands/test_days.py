@@ -7,9 +7,9 @@ from datetime import UTC, datetime, timedelta
 import click
 import pytest
 
-from axis.commands.choosing import Age
-from axis.commands.days import DAY
-from axis.commands.office import instant_of, parse_until
+from axis.commands.office.directory import instant_of, parse_until
+from axis.commands.support.dates import DAY
+from axis.commands.support.selection import Age
 
 
 def test_a_day_is_taken_in_every_usual_form() -> None:

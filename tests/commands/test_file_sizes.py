@@ -11,10 +11,10 @@ import pytest
 
 from axis.errors import AxisError
 from axis.formats.bounded import read_file, read_files
-from tests.admission import test_commands as commands
-from tests.relay.papers import document, package
+from tests.support.documents import document, package
+from tests.support.policy_commands import Call, axis
 
-axis = commands.axis
+__all__ = ["axis"]
 
 
 @pytest.fixture
@@ -41,7 +41,7 @@ def files(tmp_path: Path) -> None:
     ],
 )
 @pytest.mark.usefixtures("files")
-def test_an_oversized_file_is_not_loaded(axis: commands.Call, line: str, code: str) -> None:
+def test_an_oversized_file_is_not_loaded(axis: Call, line: str, code: str) -> None:
     axis(*line.split())  # imports the command
     tracemalloc.start()
     try:
@@ -76,9 +76,7 @@ def test_the_files_of_a_package_share_one_limit(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("content", [b"", b"# no key\n", bytes(range(128, 256)) * 9])
 @pytest.mark.usefixtures("files")
-def test_a_key_file_without_a_key_is_refused(
-    axis: commands.Call, tmp_path: Path, content: bytes
-) -> None:
+def test_a_key_file_without_a_key_is_refused(axis: Call, tmp_path: Path, content: bytes) -> None:
     (tmp_path / "key").write_bytes(content)
     status, _, err = axis("receipt", "verify", "small.edxml", "--key", "key")
     assert (status, err.partition(":")[0]) == (1, "ledger.verifier-key")

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from axis.commands.files import as_on_disk, refusal_of
+from axis.commands.support.files import as_on_disk, refusal_of
 
 
 def test_a_name_from_a_mac_is_found_as_it_is_typed(

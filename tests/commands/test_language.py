@@ -7,10 +7,10 @@ import re
 
 import pytest
 from click.testing import CliRunner, Result
-from house.house import commands, examples
 
-from axis.commands.language import language_of_call, speaking, translate
+from axis.commands.support.language import language_of_call, speaking, translate
 from cli import axis
+from tests.support.project import commands, examples
 
 
 def _call(*words: str, **environment: str) -> Result:

@@ -17,12 +17,12 @@ from typing import Any
 import click
 import pytest
 from click.testing import CliRunner
-from house.house import CHECKOUT
 
-from axis.commands.confirmation import with_confirmation
-from axis.commands.output import paged, rows_option, show_rows
+from axis.commands.support.confirmation import with_confirmation
+from axis.commands.support.output import paged, rows_option, show_rows
 from cli import axis
-from tests.envelope.papers import document_bytes
+from tests.support.edxml import document_bytes
+from tests.support.paths import CHECKOUT
 
 ROWS: list[dict[str, Any]] = [
     {
@@ -109,7 +109,7 @@ def test_an_irrevocable_command_is_refused_without_a_terminal():
 
 ASKS = """
 import click
-from axis.commands.confirmation import with_confirmation
+from axis.commands.support.confirmation import with_confirmation
 @click.command
 @click.argument("account")
 def remove(account): click.echo("removed " + account)
@@ -132,7 +132,7 @@ def test_an_irrevocable_command_asks_for_confirmation_on_a_terminal(
 
 PAGES = """
 import click
-from axis.commands.output import paged, pager_option
+from axis.commands.support.output import paged, pager_option
 @click.command
 @click.argument("lines", type=int)
 @pager_option

@@ -9,9 +9,9 @@ from uuid import UUID
 import click
 import pytest
 
-from axis.commands.language import speaking
-from axis.commands.logs import show_fields
-from axis.commands.output import say, show_object, show_refusal, show_rows, tell
+from axis.commands.support.language import speaking
+from axis.commands.support.ledger_files import show_fields
+from axis.commands.support.output import say, show_object, show_refusal, show_rows, tell
 from axis.errors import AxisError
 from axis.ledger.events import Event
 

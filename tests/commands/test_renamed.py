@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import click
 import pytest
-from house.house import commands
+
+from tests.support.project import commands
 
 ALL = dict(commands())
 

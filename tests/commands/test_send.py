@@ -3,34 +3,13 @@
 from __future__ import annotations
 
 import json
-import os
-import subprocess
-import sys
 from pathlib import Path
-
-import msgspec
 
 from axis.workers.relay.run import work
 from axis.workers.serve.supervise import Supervisor
-from tests.relay.installation import Installation
-from tests.relay.papers import G22, H14, document, package
-
-ROOT = Path(__file__).parents[2]
-
-
-def axis_command(axis: Installation, *words: str) -> subprocess.CompletedProcess[str]:
-    config = Path(axis.settings.home) / "axis.toml"
-    config.write_bytes(msgspec.toml.encode(axis.settings))
-    environment = {k: v for k, v in os.environ.items() if not k.startswith("AXIS_")}
-    return subprocess.run(
-        [sys.executable, "cli.py", "--config", str(config), "--lang", "vi", *words],
-        cwd=ROOT,
-        env=environment,
-        capture_output=True,
-        text=True,
-        check=False,
-        timeout=120,
-    )
+from tests.support.commands import axis_command
+from tests.support.documents import G22, H14, document, package
+from tests.support.installation import Installation
 
 
 def test_packages_are_sent_received_and_traced_on_the_command_line(

@@ -18,15 +18,15 @@ from click.testing import CliRunner
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from axis.commands.output import rows_option, show_rows
+from axis.commands.support.output import rows_option, show_rows
 from axis.delivery.states import State
 from axis.directory.change import Facts
 from axis.directory.exporting import export_offices
 from axis.directory.importing import plan_import
 from axis.directory.snapshot import Directory
 from axis.formats.writing import new_workbook, read_cell, write_csv, write_sheet
-from axis.services.figures.feed import COLUMNS, Row, as_csv
-from axis.services.reconcile.compare import DeliveredDocument, compare, read_register
+from axis.services.deliveries.reconciliation import DeliveredDocument, compare, read_register
+from axis.services.reports.statistics.feed import COLUMNS, Row, as_csv
 
 BEGINS = ("=1+1", "-1+1", "+84 24 38 000 000", "@SUM(1)", "\t=1", "\r1", "\uff1d1", "'=1")
 
@@ -100,7 +100,8 @@ def test_a_register_may_have_been_written_by_the_axis() -> None:
 def test_a_list_saved_to_a_file_opens_in_excel_and_a_pipe_stays_plain(tmp_path: Path) -> None:
     def printed(out: int | IO[bytes]) -> bytes:
         code = (
-            "from axis.commands.output import _show_csv; _show_csv([{'name': 'Xã Đồi'}], ['name'])"
+            "from axis.commands.support.output import _show_csv\n"
+            "_show_csv([{'name': 'Xã Đồi'}], ['name'])"
         )
         done = subprocess.run([sys.executable, "-c", code], stdout=out, check=True)
         return done.stdout or b""

@@ -18,13 +18,10 @@ from axis.store.directory import load_directory
 from axis.store.directory_changes import change_directory
 from axis.store.engine import transaction
 from axis.store.tables.delivery import DELIVERY
-from tests.clock.papers import put
-from tests.dispatch.test_acts import call
-from tests.relay.conftest import axis, axis_on_postgresql
-from tests.relay.installation import Installation
-from tests.relay.papers import H14, H41
-
-__all__ = ["axis", "axis_on_postgresql"]
+from tests.support.bulk_deliveries import put
+from tests.support.commands import call
+from tests.support.documents import H14, H41
+from tests.support.installation import Installation
 
 COMMUNE = "000.09.09.H41"
 
@@ -150,7 +147,7 @@ def test_stuck_deliveries_are_counted_by_cause_system_office_and_province(
 def test_a_person_sees_the_causes_first_and_a_program_every_delivery(
     axis: Installation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from axis.commands import operate
+    from axis.commands import deliveries as operate
 
     old = datetime.now(UTC) - timedelta(days=3)
     put(axis, 3, at=old, system="khac", address=H14)
@@ -169,7 +166,7 @@ def test_a_person_sees_the_causes_first_and_a_program_every_delivery(
 def test_a_circular_that_many_offices_lack_for_one_reason_says_it_once(
     axis: Installation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from axis.services.trace import summary
+    from axis.services.search.trace import summary
 
     first, *others = put(axis, 3, at=datetime.now(UTC), system="khac", address=H14)
     with transaction(axis.engine) as connection:

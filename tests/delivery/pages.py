@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
-from axis.delivery.course import ANSWERING, COURSE, Effect
+from axis.delivery.status_rules import ANSWERING, COURSE, Effect
+from tests.support.paths import CHECKOUT
 
-PAGE = Path(__file__).parents[2] / "docs" / "delivery.md"
+PAGE = CHECKOUT / "docs" / "delivery.md"
 
 
 def course_table() -> str:

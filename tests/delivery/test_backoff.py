@@ -6,16 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from axis.delivery.backoff import (
-    WELL,
-    Circuit,
-    Class,
-    Pace,
-    circuit,
-    class_of,
-    delay,
-    failed,
-)
+from axis.delivery.backoff import WELL, Circuit, Class, Pace, circuit, class_of, delay, failed
 from axis.delivery.causes import CAUSES, Owner
 from axis.errors import Fault
 

@@ -10,9 +10,9 @@ import pytest
 from msgspec import structs
 
 from axis.delivery.changes import Known, Plan, named_in, plan_change
-from axis.delivery.course import Kind
 from axis.delivery.documents import Addressed
 from axis.delivery.states import State
+from axis.delivery.status_rules import Kind
 from axis.envelope.values import (
     Business,
     BusinessType,
@@ -25,7 +25,7 @@ from axis.envelope.values import (
     ResponseFor,
 )
 from axis.errors import AxisError
-from tests.relay.papers import document
+from tests.support.documents import document
 
 OLD, OTHER = DocumentId("old"), DocumentId("other")
 

@@ -6,17 +6,8 @@ import pytest
 
 from axis.delivery.errors import DeliveryOverError, TransitionRefusedError
 from axis.delivery.lanes import Lane, lane_of
-from axis.delivery.states import (
-    FINAL,
-    OPEN,
-    OVER,
-    TRANSITIONS,
-    UNDELIVERED,
-    Event,
-    State,
-    advance,
-)
-from axis.delivery.sums import Sum, sum_up
+from axis.delivery.progress import Sum, sum_up
+from axis.delivery.states import FINAL, OPEN, OVER, TRANSITIONS, UNDELIVERED, Event, State, advance
 
 #: Rows: states; columns: events; a dash means that the event is refused.
 TABLE = """

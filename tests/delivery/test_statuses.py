@@ -7,9 +7,9 @@ from uuid import UUID, uuid5
 
 import pytest
 
-from axis.delivery.course import Effect, Kind, Outcome, Request
 from axis.delivery.documents import Addressed
 from axis.delivery.states import State
+from axis.delivery.status_rules import Effect, Kind, Outcome, Request
 from axis.delivery.statuses import Meaning, relate
 from axis.errors import AxisError
 

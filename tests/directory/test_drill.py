@@ -6,7 +6,6 @@ import json
 import re
 import shlex
 from datetime import UTC, datetime
-from pathlib import Path
 from uuid import uuid4
 
 import pytest
@@ -17,8 +16,8 @@ from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from cli import axis
+from tests.support.paths import CHECKOUT
 
-CHECKOUT = Path(__file__).parents[2]
 JUNE = datetime(2025, 6, 30, 3, tzinfo=UTC)
 PAGE = CHECKOUT / "docs" / "directory.md"
 

@@ -10,8 +10,7 @@ from axis.directory.change import Facts
 from axis.directory.errors import DirectoryRefusedError
 from axis.directory.importing import plan_import
 from axis.directory.snapshot import Directory
-
-from .conftest import COUNTRY
+from tests.support.directory import COUNTRY
 
 EMPTY = Directory.build(0, Facts())
 HEADER = "code,name,level,parent_code,kind,scheme,other_codes,state,valid_from,valid_to\n"

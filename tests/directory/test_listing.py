@@ -8,11 +8,11 @@ import pytest
 import sqlalchemy as sa
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from axis.directory.acts import Act, Successor
 from axis.directory.errors import DirectoryRefusedError, GroupUnknownError
 from axis.directory.groups import expand, parse_rule
 from axis.directory.importing import plan_import
 from axis.directory.listing import entry_of, open_seal, page_of, seal
+from axis.directory.reorganisations import Act, Successor
 from axis.directory.rules import plan_rules
 from axis.directory.search import NameIndex
 from axis.directory.succession import plan_reorganisation
@@ -24,8 +24,7 @@ from axis.store.directory import load_directory, touched_offices
 from axis.store.directory_changes import change_directory, history_of, revoke_change
 from axis.store.directory_groups import load_groups, set_group
 from axis.store.engine import transaction
-
-from .conftest import COUNTRY
+from tests.support.directory import COUNTRY
 
 
 @pytest.fixture

@@ -2,53 +2,23 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import timedelta
 
 import pytest
 
-from axis.directory.acts import Act, Successor, read_plan
 from axis.directory.change import Change
 from axis.directory.difference import differences, successors_of
 from axis.directory.errors import DirectoryRefusedError
 from axis.directory.grace import signatories
+from axis.directory.reorganisations import Act, Successor, read_plan
 from axis.directory.snapshot import Directory
 from axis.directory.succession import plan_file, plan_reorganisation
-from axis.directory.values import (
-    ALWAYS,
-    FOREVER,
-    ActingFact,
-    Level,
-    Served,
-    SuccessionKind,
-    SystemFact,
-    micros,
-)
+from axis.directory.values import ALWAYS, FOREVER, ActingFact, Level, Served, SystemFact
 from axis.errors import AxisError
 from axis.formats.problems import Problems
+from tests.support.directory import BASIS, act, reorganise
 
-BASIS = "NQ 202/2025/QH15"
 GRACE = timedelta(days=90)
-
-
-def act(kind: str, old: str, at: datetime, *new: str, **rest) -> Act:
-    successors = tuple(
-        Successor(code=code, name=name) for code, _, name in (word.partition("=") for word in new)
-    )
-    return Act(
-        kind=SuccessionKind(kind),
-        old=tuple(old.split()),
-        at=micros(at),
-        legal_basis=BASIS,
-        new=successors,
-        **rest,
-    )
-
-
-def reorganise(directory: Directory, *acts: Act) -> Directory:
-    plan = plan_reorganisation(directory, acts, source="test")
-    result = directory.advance(plan.change, directory.version + 1)
-    assert list(result.records()) == list(plan.draft.records())
-    return result
 
 
 def refusals(directory: Directory, *acts: Act) -> list[str]:

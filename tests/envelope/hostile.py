@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from envelope.papers import document_bytes, put, swap
+from tests.support.edxml import document_bytes, put, swap
 
 MIB: Final = 1024 * 1024
 GOOD: Final = document_bytes()

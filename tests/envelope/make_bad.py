@@ -1,4 +1,4 @@
-"""Create malformed packages, named by their faults: ``python tests/envelope/make_bad.py FOLDER``.
+"""Create malformed packages, named by their faults: ``python -m tests.envelope.make_bad FOLDER``.
 
 No files are stored: tests create the packages. The table gives the expected error code of each one,
 written by hand from the rules, not copied from the reader's output.
@@ -12,17 +12,8 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Final
 
-sys.path.insert(0, str(Path(__file__).parent.parent))
-
 from axis.envelope.values import BusinessType
-from envelope.papers import (
-    EDXML,
-    document_bytes,
-    put,
-    signature,
-    status_bytes,
-    swap,
-)
+from tests.support.edxml import EDXML, document_bytes, put, signature, status_bytes, swap
 
 Make = Callable[[], bytes]
 

@@ -1,4 +1,4 @@
-"""Measure package parsing: ``python tests/envelope/measure.py`` prints one JSON object a size.
+"""Measure package parsing: ``python -m tests.envelope.measure`` prints one JSON object a size.
 
 Times are the best of many runs in microseconds, each step on fresh input; ``peak_mb`` is what one
 package adds to the memory of a process that has read a small one before.
@@ -12,17 +12,15 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).parent.parent))
-
 from msgspec.structs import replace
 
 from axis.envelope import rules, schema
-from axis.envelope.limits import prescan
 from axis.envelope.package import parse
+from axis.envelope.prescan import prescan
 from axis.envelope.reader import read
 from axis.envelope.tree import parse_tree
 from axis.envelope.writer import attach, encode
-from envelope.papers import document, status_bytes
+from tests.support.edxml import document, status_bytes
 
 SIZES = {"7 kB": 7_000, "30 kB": 30_000, "300 kB": 300_000, "5 MB": 5_000_000, "50 MB": 50_000_000}
 KIB = 1024

@@ -13,11 +13,11 @@ import pytest
 from axis.envelope.diagnosis import diagnose
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.package import parse
-from envelope.hostile import HOSTILE
-from envelope.make_bad import SCHEMA
-from envelope.measure import peak_in_a_fresh_process
-from envelope.papers import document, document_bytes
-from tests.work import least_cpu_s
+from tests.envelope.hostile import HOSTILE
+from tests.envelope.make_bad import SCHEMA
+from tests.envelope.measure import peak_in_a_fresh_process
+from tests.support.cpu_time import least_cpu_s
+from tests.support.edxml import document, document_bytes
 
 
 @pytest.mark.skipif(not Path("/proc/self/status").exists(), reason="needs Linux's /proc")

@@ -11,7 +11,7 @@ from lxml import etree
 from axis.envelope.diagnosis import diagnose
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.package import parse
-from envelope.papers import document_bytes, put, swap
+from tests.support.edxml import document_bytes, put, swap
 
 SECRET = "only in a file of this machine"
 SUBJECT = "<edXML:Subject>"

@@ -1,6 +1,6 @@
 """For any bytes, the parser returns a value or raises one of our errors.
 
-This is a short run; ``python tests/envelope/test_fuzz.py SECONDS [SEED]`` starts a long one.
+This is a short run; ``python -m tests.envelope.test_fuzz SECONDS [SEED]`` starts a long one.
 """
 
 from __future__ import annotations
@@ -12,8 +12,6 @@ import time
 from collections import Counter
 from copy import deepcopy
 from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).parent.parent))
 
 import pytest
 from lxml import etree
@@ -27,7 +25,7 @@ from axis.envelope.tree import parse_tree
 from axis.envelope.values import BusinessType
 from axis.envelope.writer import Order
 from axis.errors import Fault
-from envelope.papers import document_bytes, signature, status_bytes
+from tests.support.edxml import document_bytes, signature, status_bytes
 
 XSI = "http://www.w3.org/2001/XMLSchema-instance"
 SEEDS = (

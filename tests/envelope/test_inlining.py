@@ -7,17 +7,10 @@ import re
 
 import pytest
 
-from axis.envelope.inlining import (
-    encode_pieces,
-    encoded_bytes,
-    head_of,
-    most_bytes,
-    seam_of,
-    tail,
-)
+from axis.envelope.inlining import encode_pieces, encoded_bytes, head_of, most_bytes, seam_of, tail
 from axis.envelope.reader import attachment_bytes
 from axis.envelope.tree import parse_tree
-from tests.relay.papers import document, package
+from tests.support.documents import document, package
 
 NAMED = b'<q:AttachmentEncoded xmlns:q="http://www.mic.gov.vn/TBT/QCVN_102_2016"%b'
 CONTENT = b"%PDF-1.4 content"

@@ -15,12 +15,13 @@ from msgspec import structs
 
 from axis.envelope import counting
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import DEFAULT, Limits, prescan
+from axis.envelope.limits import DEFAULT, Limits
 from axis.envelope.package import parse
+from axis.envelope.prescan import prescan
 from axis.envelope.values import OrganId, Organization
 from axis.envelope.vocabulary import Kind, vocabulary
 from axis.envelope.writer import attach, encode
-from envelope.papers import PDF, document, document_bytes, put, swap
+from tests.support.edxml import PDF, document, document_bytes, put, swap
 
 GOOD = document_bytes()
 COUNTED = counting.count(GOOD, (), DEFAULT)

@@ -14,16 +14,8 @@ from axis.envelope.lint import VENDOR_BYTES, lint
 from axis.envelope.remarks import REMARKS
 from axis.envelope.values import BusinessType, StatusCode
 from axis.envelope.writer import Order
-from envelope.make_bad import cut
-from envelope.papers import (
-    PDF,
-    ZIP,
-    document_bytes,
-    put,
-    signature,
-    status_bytes,
-    swap,
-)
+from tests.envelope.make_bad import cut
+from tests.support.edxml import PDF, ZIP, document_bytes, put, signature, status_bytes, swap
 
 SIGNED = signature().decode()
 

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from axis.envelope.vocabulary import Kind, vocabulary
+from tests.support.paths import CHECKOUT
 
-CHECKOUT = Path(__file__).parent.parent.parent
 PAGE = (CHECKOUT / "docs" / "edxml.md").read_text(encoding="utf-8")
 
 

@@ -22,7 +22,7 @@ from axis.envelope.values import (
     StatusEnvelope,
 )
 from axis.envelope.writer import Order
-from envelope.papers import (
+from tests.support.edxml import (
     EARLIER,
     PDF,
     ZIP,

@@ -9,16 +9,16 @@ from lxml import etree
 from axis.envelope import schema
 from axis.envelope.diagnosis import diagnose, schema_faults
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import prescan
 from axis.envelope.package import parse
+from axis.envelope.prescan import prescan
 from axis.envelope.translation import Finding, refusal_of
 from axis.envelope.tree import parse_tree
 from axis.envelope.values import BusinessType, StatusCode
 from axis.envelope.vocabulary import Kind
 from axis.errors import AxisError, Fault, Place
-from envelope.make_bad import BAD, BYTES, RULES, SCHEMA
-from envelope.papers import document_bytes, put, status_bytes, swap
-from tests.work import least_cpu_s
+from tests.envelope.make_bad import BAD, BYTES, RULES, SCHEMA
+from tests.support.cpu_time import least_cpu_s
+from tests.support.edxml import document_bytes, put, status_bytes, swap
 
 
 def refusal(body: bytes) -> AxisError:

@@ -37,7 +37,7 @@ from axis.envelope.values import (
     TraceHeader,
 )
 from axis.envelope.writer import Order, attach, encode
-from envelope.papers import PDF, document, status
+from tests.support.edxml import PDF, document, status
 
 CHARACTERS = st.characters(
     codec="utf-8",

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import prescan
+from axis.envelope.prescan import prescan
 from axis.envelope.tree import parse_tree
 
 CASE = re.compile(r"<TEST\b([^>]*)>", re.DOTALL)

@@ -2,11 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
+from tests.support.ledger import sealer
 
-from axis.ledger.entry import Sealer
-
-
-@pytest.fixture
-def sealer() -> Sealer:
-    return Sealer(b"k" * 32)
+__all__ = ["sealer"]

@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 import json
 from datetime import UTC, datetime
-from pathlib import Path
 from uuid import UUID
 
 import msgspec
@@ -19,6 +18,7 @@ from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import Entry, Leaf, Sealer, parse_leaf
 from axis.ledger.events import Event, event_of_status
 from axis.ledger.opening import open_entry
+from tests.support.paths import CHECKOUT
 
 PACKAGE = UUID("11111111-2222-5333-8444-555555555555")
 DELIVERY = UUID("99999999-2222-5333-8444-555555555555")
@@ -221,5 +221,5 @@ def test_statuses_that_etsi_has_a_word_for_use_it() -> None:
 
 
 def test_the_published_schema_is_that_of_the_entries() -> None:
-    page = Path(__file__).parents[2] / "docs" / "entry.v1.schema.json"
+    page = CHECKOUT / "docs" / "entry.v1.schema.json"
     assert json.loads(page.read_text(encoding="utf-8")) == msgspec.json.schema(Leaf)

@@ -22,11 +22,12 @@ from axis.ledger.events import Event
 from axis.ledger.merkle import inclusion_proof, levels_of, root_hash
 from axis.ledger.note import Note, NoteSigner
 from axis.ledger.receipt import make_receipt, verify_about, verify_receipt
-from ledger.material import entry, sealed
+from tests.support.ledger import entry, sealed
+from tests.support.paths import CHECKOUT
 
 SIZE = 300
 LOG = NoteSigner("axis.example/ledger/2026", Ed25519PrivateKey.from_private_bytes(b"l" * 32))
-SCRIPT = Path(__file__).parents[2] / "docs" / "verify_receipt.py"
+SCRIPT = CHECKOUT / "docs" / "verify_receipt.py"
 ENTRIES = sealed(Sealer(b"k" * 32), SIZE)
 ENTRIES[8] = Sealer(b"k" * 32).seal(
     entry(8, Event.CONTENT_CONSIGNMENT, body_sha256=None, document='„7816"\\\b\x7f\u2028 Đ')

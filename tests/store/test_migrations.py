@@ -12,7 +12,7 @@ from axis.errors import AxisError
 from axis.store.engine import check_durability, head_revision, open_engine
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
 from axis.store.migrate import check, differences, downgrade, upgrade
-from tests.ports import REFUSING
+from tests.support.ports import REFUSING
 
 
 @pytest.fixture(params=["sqlite", "postgresql"])

@@ -14,11 +14,8 @@ from axis.store.notifications import (
     systems_receiving_by,
     way_of_system,
 )
-from tests.relay.conftest import axis
-from tests.relay.installation import Installation
-from tests.relay.papers import G22, H14, H41, document, package
-
-__all__ = ["axis"]
+from tests.support.documents import G22, H14, H41, document, package
+from tests.support.installation import Installation
 
 
 async def test_deliveries_are_found_by_their_system_and_by_the_beginning_of_their_id(

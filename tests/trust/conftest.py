@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -11,9 +10,10 @@ from axis.trust.material import Material, load_material
 from axis.trust.pki import KeyKind, init_authority, issue
 from axis.trust.sign import Signer, signer_of
 from axis.trust.values import Shape
-from tests.trust.material import Office
+from tests.support.signing import NOW, Office
+from tests.support.softhsm import certificates, fresh, token
 
-NOW = datetime(2026, 3, 2, 1, 0, tzinfo=UTC)
+__all__ = ["certificates", "fresh", "token"]
 
 
 @pytest.fixture(scope="session")

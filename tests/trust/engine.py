@@ -17,7 +17,7 @@ from cryptography.hazmat.primitives.serialization import load_der_public_key
 from lxml import etree
 
 from axis.trust.algorithms import ENVELOPED, METHODS, PublicKey, fits, is_signature
-from tests.trust.material import DS
+from tests.support.signing import DS
 
 DS11 = "http://www.w3.org/2009/xmldsig11#"
 EC = "http://www.w3.org/2001/10/xml-exc-c14n#"

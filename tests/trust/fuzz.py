@@ -27,7 +27,7 @@ from axis.envelope.limits import Limits
 from axis.envelope.unzip import Archive
 from axis.errors import AxisError
 from axis.trust.certificates import read_all
-from axis.trust.examine.inspect import inspect
+from axis.trust.inspection.inspect import inspect
 from axis.trust.lexical import LexicalError, tokens
 from axis.trust.links import link_of
 from axis.trust.material import load_material, read_crl
@@ -36,8 +36,8 @@ from axis.trust.path import PathJudge, judge_of
 from axis.trust.pki import init_authority, issue
 from axis.trust.sign import sign, signer_of
 from axis.trust.values import Shape
-from tests.trust.material import package
-from tests.work import least_cpu_s
+from tests.support.cpu_time import least_cpu_s
+from tests.support.signing import package
 
 NOW = datetime(2026, 3, 2, 1, 0, tzinfo=UTC)
 #: Byte sequences that have crashed parsers before.

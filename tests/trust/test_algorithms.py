@@ -21,9 +21,8 @@ from axis.trust.algorithms import METHODS, Family, Method, fits, is_signature
 from axis.trust.certificates import Certificate, read_der
 from axis.trust.keys import PrivateKey
 from axis.trust.pki import KeyKind, issue
-from tests.trust.conftest import NOW
+from tests.support.signing import NOW, Office, package, verdict
 from tests.trust.forge import WHOLE, forge
-from tests.trust.material import Office, package, verdict
 
 MESSAGE = "Công văn số 7816/VPCP-TTĐT".encode()
 RSA = {KeyKind.RSA2048, KeyKind.RSA3072}

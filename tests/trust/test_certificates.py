@@ -16,11 +16,11 @@ from cryptography.hazmat.primitives.serialization import (
 )
 
 from axis.errors import AxisError
-from axis.services.certificate_files import find_certificates
+from axis.services.certificates.files import find_certificates
 from axis.trust.certificates import Certificate, read_all, read_der, read_each, read_one
 from axis.trust.keys import load_key
 from axis.trust.pki import issue
-from tests.trust.conftest import NOW
+from tests.support.signing import NOW
 
 
 @pytest.fixture(scope="module")

@@ -11,9 +11,8 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 from axis.trust.pki import KeyKind, issue
 from axis.trust.sign import sign
 from axis.trust.values import Shape
-from tests.trust.conftest import NOW
+from tests.support.signing import DS, NOW, Office, package, verdict
 from tests.trust.forge import WHOLE, forge, manifest_form
-from tests.trust.material import DS, Office, package, verdict
 
 P256_ORDER = 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551
 

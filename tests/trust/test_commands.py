@@ -30,8 +30,8 @@ from axis.trust.file_problems import find_file_problems
 from axis.trust.keys import load_key
 from axis.trust.material import TrustFolder
 from axis.trust.pki import init_authority, issue_into, revoke, write_crls
-from tests.trust.authority import crl, make, malformed, usage
-from tests.trust.material import package
+from tests.support.authority import crl, make, malformed, usage
+from tests.support.signing import package
 
 Call = Callable[..., tuple[int, str, str]]
 

@@ -10,10 +10,10 @@ from axis.envelope.limits import Limits
 from axis.envelope.tree import parse_tree
 from axis.errors import AxisError
 from axis.trust.canonical import canonical
-from axis.trust.examine.inspect import inspect
+from axis.trust.inspection.inspect import inspect
 from axis.trust.sign import sign
 from axis.trust.values import Shape
-from tests.trust.material import DS, Office, Q, package, tree
+from tests.support.signing import DS, Office, Q, package, tree
 
 CONTENTS = {"a-1": b"Noi dung cua tep dinh kem", "a-2": b"%PDF"}
 

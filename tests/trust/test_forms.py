@@ -19,10 +19,9 @@ from axis.errors import AxisError, Fault
 from axis.trust.pki import issue
 from axis.trust.values import Shape
 from axis.trust.verify import verify
-from tests.trust.conftest import NOW
+from tests.support.cpu_time import least_cpu_s
+from tests.support.signing import CONTENT, DS, NOW, package, tree
 from tests.trust.forge import BOTH, ENVELOPED, EXC, WHOLE, Form, forge, manifest_form
-from tests.trust.material import CONTENT, DS, package, tree
-from tests.work import least_cpu_s
 
 FILES = {"a-1": CONTENT, "a-2": b"%PDF-1.7 \x00\xff"}
 MORE = "http://www.w3.org/2001/04/xmldsig-more#"

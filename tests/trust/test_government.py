@@ -18,10 +18,10 @@ from adapters.client.trust import Trust
 from axis.delivery.admission.admit import admit
 from axis.envelope.limits import Limits
 from axis.errors import AxisError
-from axis.services.certificates import register_certificate
+from axis.services.certificates.registry import register_certificate
 from axis.trust.certificates import load_certificate, read_der, read_one, subject_of
-from axis.trust.examine.explain import Outcome, explain
-from axis.trust.examine.inspect import inspect
+from axis.trust.inspection.explain import Outcome, explain
+from axis.trust.inspection.inspect import inspect
 from axis.trust.links import link_of
 from axis.trust.material import G1_FINGERPRINTS, Material, load_material
 from axis.trust.ocsp import OcspAnswers, read_answers
@@ -29,10 +29,10 @@ from axis.trust.path import PathJudge
 from axis.trust.policies import PathRules
 from axis.trust.sign import sign, signer_of
 from axis.trust.values import Weakness
-from tests.relay import papers
-from tests.relay.installation import build
-from tests.trust.authority import Made, crl, make, malformed, name, resign_with_sha1, with_sha1
-from tests.trust.material import package
+from tests.support import documents as papers
+from tests.support.authority import Made, crl, make, malformed, name, resign_with_sha1, with_sha1
+from tests.support.installation import build
+from tests.support.signing import package
 
 DECEMBER_2026 = datetime(2026, 12, 26, tzinfo=UTC)
 EMPTY_ISSUER_NAME = (malformed(ExtensionOID.ISSUER_ALTERNATIVE_NAME), False)

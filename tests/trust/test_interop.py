@@ -11,9 +11,9 @@ import pytest
 
 from axis.envelope.limits import Limits
 from axis.errors import AxisError, Fault
-from axis.trust.examine.inspect import inspect
+from axis.trust.inspection.inspect import inspect
+from tests.support.cpu_time import least_cpu_s
 from tests.trust import engine
-from tests.work import least_cpu_s
 
 
 def refusal(body: bytes) -> str:
@@ -97,9 +97,8 @@ def test_what_openssl_signed_is_accepted(tmp_path: Path, authority: Path) -> Non
 
     from axis.trust.keys import write_key
     from axis.trust.pki import issue
-    from tests.trust.conftest import NOW
+    from tests.support.signing import NOW, package
     from tests.trust.forge import WHOLE, forge
-    from tests.trust.material import package
 
     openssl = shutil.which("openssl")
     if openssl is None:

@@ -13,18 +13,17 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from lxml import etree
 
-from adapters.folder.compose import signed_package
+from adapters.agent.compose import signed_package
 from axis.envelope.limits import Limits
 from axis.errors import AxisError
-from axis.trust.examine.inspect import Inspection, inspect
+from axis.trust.inspection.inspect import Inspection, inspect
 from axis.trust.legacy import verify_legacy
 from axis.trust.pki import issue
 from axis.trust.registry import Registry, SignaturePolicy, SystemPolicy
 from axis.trust.sign import sign
 from axis.trust.values import Weakness
-from tests.trust.conftest import NOW
-from tests.trust.material import DS, Office, Q, package, tree
-from tests.trust.test_wrapping import SHAPES, Wrap, a_signed_info_in_an_object
+from tests.support.signing import DS, NOW, Office, Q, package, tree
+from tests.trust.wrapping import SHAPES, Wrap, a_signed_info_in_an_object
 
 SHA1 = f"{DS}sha1"
 INCLUSIVE = "http://www.w3.org/TR/2001/REC-xml-c14n-20010315"

@@ -18,7 +18,7 @@ from axis.trust.material import Material, load_material
 from axis.trust.ocsp import OcspAnswers, read_answers
 from axis.trust.path import PathJudge
 from axis.trust.policies import PathRules
-from tests.trust.authority import Made, crl, make
+from tests.support.authority import Made, crl, make
 
 HOUR = timedelta(hours=1)
 FOR_OCSP = [(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.OCSP_SIGNING]), False)]
@@ -178,7 +178,7 @@ def test_an_unsuccessful_answer_says_nothing() -> None:
 
 def test_a_certificate_with_an_extension_twice_leads_nowhere(now: datetime) -> None:
     """Found by fuzzing: the library refuses to list the extensions of such a certificate."""
-    from tests.trust.authority import usage
+    from tests.support.authority import usage
 
     made = make("Office", now=now, key_usage=usage("digital_signature"))
     der = made.certificate.public_bytes(Encoding.DER)

@@ -18,7 +18,7 @@ from axis.trust.links import link_of
 from axis.trust.material import Material
 from axis.trust.path import PathJudge
 from axis.trust.policies import PathRules
-from tests.trust.authority import Made, crl, make, name, usage
+from tests.support.authority import Made, crl, make, name, usage
 
 DAY = timedelta(days=1)
 CANNOT_TELL = ("certificate.revocation-unknown", "certificate.no-anchors")

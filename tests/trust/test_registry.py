@@ -23,7 +23,7 @@ from axis.store.trust import (
 from axis.trust.material import Material
 from axis.trust.pki import issue
 from axis.trust.registry import CertificateState, Registry, SignaturePolicy
-from tests.trust.material import Office
+from tests.support.signing import Office
 
 DAY = timedelta(days=1)
 

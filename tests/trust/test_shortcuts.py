@@ -10,8 +10,9 @@ from lxml import etree
 
 from axis.envelope.base64 import decode_pieces, decode_plain
 from axis.envelope.errors import NotBase64Error
-from axis.envelope.limits import DEFAULT, prescan
+from axis.envelope.limits import DEFAULT
 from axis.envelope.package import parse
+from axis.envelope.prescan import prescan
 from axis.envelope.skeleton import WORTHWHILE, Skeleton
 from axis.envelope.tree import parse_tree
 from axis.errors import AxisError
@@ -20,12 +21,12 @@ from axis.trust.forms import claim_of
 from axis.trust.lexical import LexicalError, tokens
 from axis.trust.plan import plan_of
 from axis.trust.profile import check_profile
-from axis.trust.second_reading import compare, read_again
+from axis.trust.second_verifier import compare, read_again
 from axis.trust.sign import sign
 from axis.trust.values import Shape
 from axis.trust.verify import verify, verify_forms
+from tests.support.signing import Office, package
 from tests.trust.fuzz import mutate
-from tests.trust.material import Office, package
 
 LARGE = bytes(range(256)) * 64
 MUTANTS = 400

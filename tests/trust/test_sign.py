@@ -14,8 +14,7 @@ from axis.trust.sign import sign, signer_of
 from axis.trust.signxml_check import check_with_signxml
 from axis.trust.values import Shape
 from axis.trust.verify import verify
-from tests.trust.conftest import NOW
-from tests.trust.material import CONTENT, DS, Office, Q, package, read_fields, tree
+from tests.support.signing import CONTENT, DS, NOW, Office, Q, package, read_fields, tree
 
 
 @pytest.mark.parametrize("kind", list(KeyKind))

@@ -12,7 +12,7 @@ from axis.errors import AxisError, Fault
 from axis.trust.sign import sign
 from axis.trust.values import Shape
 from axis.trust.verify import verify
-from tests.trust.material import DS, Office, package, read_fields, tree
+from tests.support.signing import DS, Office, package, read_fields, tree
 
 
 def verdict(body: bytes) -> str:

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
 import pytest
 
-CHECKOUT = Path(__file__).parent.parent.parent
+from tests.support.paths import CHECKOUT
 
 
 @pytest.mark.parametrize("page", ["threats.md", "conformance.md"])

@@ -2,104 +2,23 @@
 
 from __future__ import annotations
 
-import os
-import subprocess
-from collections.abc import Iterator
-from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.hazmat.primitives.serialization import (
     Encoding,
-    NoEncryption,
-    PrivateFormat,
 )
 
-from axis.commands.signing_key import open_signer
+from axis.commands.support.signing_key import open_signer
 from axis.errors import AxisError
-from axis.trust.certificates import Certificate, read_der
+from axis.trust.certificates import Certificate
 from axis.trust.pki import KeyKind, generate_key
 from axis.trust.sign import sign
-from axis.trust.token import TokenKey, open_token_key, signer_of_token
+from axis.trust.token import open_token_key, signer_of_token
 from axis.trust.verify import verify
-from tests.trust.authority import name
-from tests.trust.conftest import NOW
-from tests.trust.material import package, tree
-
-MODULES = [
-    Path(folder) / "libsofthsm2.so"
-    for folder in (
-        "/usr/lib/softhsm",
-        "/usr/lib/x86_64-linux-gnu/softhsm",
-        "/usr/lib/aarch64-linux-gnu/softhsm",
-        "/usr/lib64/softhsm",
-        "/usr/local/lib/softhsm",
-        "/opt/homebrew/lib/softhsm",
-    )
-]
-PIN = "834201"
-
-
-class Token:
-    """A SoftHSM2 token in a folder of its own."""
-
-    def __init__(self, folder: Path, module: Path, label: str = "axis-test") -> None:
-        self.module, self.folder, self.label = module, folder, label
-        self.pin = folder / "pin"
-        self.pin.touch(mode=0o600)
-        self.pin.write_text(PIN + "\n")
-        self._run("--init-token", "--free", "--label", self.label, "--so-pin", PIN, "--pin", PIN)
-
-    def take(self, kind: KeyKind, number: int) -> Certificate:
-        """Put a new key into the token and return its certificate."""
-        key = generate_key(kind)
-        path = self.folder / "key.pem"
-        path.touch(mode=0o600)
-        path.write_bytes(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
-        self._run("--import", str(path), "--token", self.label, "--label", kind.value,
-                  "--id", f"{number:02x}", "--pin", PIN)  # fmt: skip
-        path.unlink()
-        builder = (
-            x509.CertificateBuilder()
-            .subject_name(name("Token"))
-            .issuer_name(name("Token"))
-            .public_key(key.public_key())
-            .serial_number(number + 1)
-            .not_valid_before(NOW)
-            .not_valid_after(NOW + timedelta(days=9))
-        )
-        digest = None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256()
-        return read_der(builder.sign(key, digest).public_bytes(Encoding.DER))
-
-    def open(self, kind: KeyKind) -> TokenKey:
-        return open_token_key(self.module, token=self.label, label=kind.value, pin_file=self.pin)
-
-    def _run(self, *words: str) -> None:
-        subprocess.run(["softhsm2-util", *words], check=True, capture_output=True)
-
-
-@pytest.fixture(scope="module")
-def token(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Token]:
-    pytest.importorskip("pkcs11", reason="the extra axis[pkcs11] is not installed")
-    module = next((path for path in MODULES if path.exists()), None)
-    if module is None:
-        pytest.skip("SoftHSM2 is not installed (apt install softhsm2)")
-    folder = tmp_path_factory.mktemp("token")
-    (folder / "tokens").mkdir()
-    settings = folder / "softhsm2.conf"
-    settings.write_text(f"directories.tokendir = {folder / 'tokens'}\nobjectstore.backend = file\n")
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setitem(os.environ, "SOFTHSM2_CONF", str(settings))
-        yield Token(folder, module)
-
-
-@pytest.fixture(scope="module")
-def certificates(token: Token) -> dict[KeyKind, Certificate]:
-    kinds = (KeyKind.RSA2048, KeyKind.P256, KeyKind.P384, KeyKind.ED25519)
-    return {kind: token.take(kind, number) for number, kind in enumerate(kinds)}
+from tests.support.signing import package, tree
+from tests.support.softhsm import PIN, Token
 
 
 @pytest.mark.parametrize("kind", [KeyKind.RSA2048, KeyKind.P256, KeyKind.P384, KeyKind.ED25519])

@@ -2,26 +2,29 @@
 
 from __future__ import annotations
 
-import ctypes
 import subprocess
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
-from uuid import uuid4
 
 import pytest
 
 from axis.errors import AxisError
 from axis.trust.errors import TokenUnavailableError
-from axis.trust.pki import KeyKind
 from axis.trust.token import TokenKey, _TokenConnection, open_token_key
-from tests.conftest import CHECKOUT
-from tests.trust import test_token as tokens
+from tests.support.paths import CHECKOUT
+from tests.support.softhsm import (
+    KIND,
+    PIN,
+    Token,
+    close_sessions,
+    count_failed_login,
+    find_slot,
+    token,
+)
 
-token = tokens.token
-KIND = KeyKind.ED25519
+__all__ = ["token"]
 OPEN_KEY = """
 import sys
 from pathlib import Path
@@ -31,43 +34,7 @@ open_token_key(Path(module), token=token, label="x", pin_file=Path(pin), state_f
 """
 
 
-@pytest.fixture
-def fresh(token: tokens.Token, tmp_path: Path) -> Iterator[tokens.Token]:
-    """A token to which nobody has logged in."""
-    made = tokens.Token(tmp_path, token.module, uuid4().hex[:16])
-    made.take(KIND, 1)
-    yield made
-    subprocess.run(
-        ["softhsm2-util", "--delete-token", "--token", made.label], check=True, capture_output=True
-    )
-
-
-def find_slot(token: tokens.Token) -> Any:
-    import pkcs11
-
-    library = pkcs11.lib(str(token.module))
-    library.reinitialize()  # reads the token's flags from its files
-    return library.get_token(token_label=token.label)
-
-
-def count_failed_login(token: tokens.Token) -> bool:
-    """Return whether a login has failed since the last call, which resets the token's counter."""
-    from pkcs11 import TokenFlag
-
-    found = find_slot(token)
-    found.open(user_pin=tokens.PIN).close()
-    return bool(found.flags & TokenFlag.USER_PIN_COUNT_LOW)
-
-
-def close_sessions(token: tokens.Token) -> None:
-    """End all sessions, as unplugging the token does."""
-    import pkcs11
-
-    slot = pkcs11.lib(str(token.module)).get_token(token_label=token.label).slot
-    assert ctypes.CDLL(str(token.module)).C_CloseAllSessions(ctypes.c_ulong(slot.slot_id)) == 0
-
-
-def find_problem(token: tokens.Token, key: TokenKey | None = None) -> object:
+def find_problem(token: Token, key: TokenKey | None = None) -> object:
     with pytest.raises(TokenUnavailableError) as caught:
         key.sign(b"data") if key else token.open(KIND)
     return caught.value.facts.get("problem")
@@ -78,7 +45,7 @@ def assert_signs(key: TokenKey) -> None:
     public.verify(key.sign(b"data"), b"data")
 
 
-def test_a_wrong_pin_is_not_tried_again_until_it_changes(fresh: tokens.Token) -> None:
+def test_a_wrong_pin_is_not_tried_again_until_it_changes(fresh: Token) -> None:
     fresh.pin.write_text("000000")
     assert (find_problem(fresh), count_failed_login(fresh)) == ("key.pin-wrong", True)
     fresh.pin.write_text("000000\r\n")  # saved again
@@ -90,13 +57,13 @@ def test_a_wrong_pin_is_not_tried_again_until_it_changes(fresh: tokens.Token) ->
     record = fresh.pin.with_name("pin.rejected")
     assert record.stat().st_mode & 0o077 == 0
     assert "000000" not in record.read_text().split()
-    fresh.pin.write_text(tokens.PIN)
+    fresh.pin.write_text(PIN)
     assert_signs(fresh.open(KIND))
     assert not record.exists()
 
 
 def test_another_process_does_not_try_it_either_if_only_the_state_folder_has_the_record(
-    fresh: tokens.Token, tmp_path: Path
+    fresh: Token, tmp_path: Path
 ) -> None:
     state = tmp_path / "state"
     state.mkdir()
@@ -118,7 +85,7 @@ def test_another_process_does_not_try_it_either_if_only_the_state_folder_has_the
     [("USER_PIN_FINAL_TRY", "key.pin-at-risk"), ("USER_PIN_LOCKED", "key.pin-locked")],
 )
 def test_no_login_is_tried_on_a_token_that_is_or_could_be_locked(
-    fresh: tokens.Token, monkeypatch: pytest.MonkeyPatch, flag: str, problem: str
+    fresh: Token, monkeypatch: pytest.MonkeyPatch, flag: str, problem: str
 ) -> None:
     from pkcs11 import TokenFlag
 
@@ -133,7 +100,7 @@ def test_no_login_is_tried_on_a_token_that_is_or_could_be_locked(
     assert (find_problem(fresh), count_failed_login(fresh)) == (problem, False)
 
 
-def test_a_lost_session_is_opened_again_but_not_with_a_wrong_pin(fresh: tokens.Token) -> None:
+def test_a_lost_session_is_opened_again_but_not_with_a_wrong_pin(fresh: Token) -> None:
     key = fresh.open(KIND)
     close_sessions(fresh)
     assert_signs(key)
@@ -141,12 +108,12 @@ def test_a_lost_session_is_opened_again_but_not_with_a_wrong_pin(fresh: tokens.T
     fresh.pin.write_text("000000")
     assert (find_problem(fresh, key), count_failed_login(fresh)) == ("key.pin-wrong", True)
     assert (find_problem(fresh, key), count_failed_login(fresh)) == ("key.pin-wrong", False)
-    fresh.pin.write_text(tokens.PIN)
+    fresh.pin.write_text(PIN)
     assert_signs(key)
 
 
 def test_a_token_signs_again_after_it_was_unplugged(
-    token: tokens.Token, fresh: tokens.Token, tmp_path: Path
+    token: Token, fresh: Token, tmp_path: Path
 ) -> None:
     import pkcs11
 

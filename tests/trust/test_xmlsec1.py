@@ -13,9 +13,8 @@ from axis.trust.keys import write_key
 from axis.trust.pki import KeyKind, issue
 from axis.trust.sign import sign
 from axis.trust.values import Shape
-from tests.trust.conftest import NOW
+from tests.support.signing import DS, NOW, Office, package, verdict
 from tests.trust.forge import BOTH, EXC, RSA_SHA256, SHA256
-from tests.trust.material import DS, Office, package, verdict
 
 ECDSA_SHA256 = "http://www.w3.org/2001/04/xmldsig-more#ecdsa-sha256"
 

@@ -33,7 +33,7 @@ from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentEnvelope, Envelope, OrganId, StatusEnvelope
 from axis.errors import AxisError
 from axis.trust.errors import NotForOfficeError
-from axis.trust.examine.inspect import Inspection
+from axis.trust.inspection.inspect import Inspection
 from axis.trust.path import ValidPath
 from axis.trust.registry import Registry
 from axis.trust.values import VerifiedSignature, Weakness

@@ -23,9 +23,9 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
+from axis.directory.column_names import meant
 from axis.directory.snapshot import Directory
 from axis.directory.values import Level
-from axis.directory.words import meant
 from axis.errors import AxisError
 
 _DEPTH: Final = 32  #: most levels of parents of an office

@@ -10,15 +10,14 @@ from typing import Final
 import xmlschema
 from lxml import etree
 
-from axis.envelope.limits import DEFAULT, prescan
+from axis.envelope.limits import DEFAULT
+from axis.envelope.prescan import prescan
 from axis.envelope.tree import parse_tree
 from axis.envelope.types.compose import frame_around
-from axis.envelope.types.errors import (
-    TypeNameError,
-)
+from axis.envelope.types.errors import TypeNameError
 from axis.envelope.types.reader import MessageType
 from axis.envelope.types.rules import FILE, Rules, parse_rules
-from axis.envelope.types.survey import Spot, Survey
+from axis.envelope.types.schema_lookup import Spot, Survey
 from axis.envelope.values import Message
 from axis.errors import AxisError, Refusal
 

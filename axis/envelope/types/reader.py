@@ -11,16 +11,15 @@ from typing import Final
 from lxml import etree
 
 from axis.envelope import schema
-from axis.envelope.errors import (
-    EnvelopeError,
-)
+from axis.envelope.errors import EnvelopeError
 from axis.envelope.frame import read_frame
-from axis.envelope.limits import Limits, Scan
-from axis.envelope.shown import shown
+from axis.envelope.limits import Limits
+from axis.envelope.prescan import Scan
+from axis.envelope.quoting import shown
 from axis.envelope.skeleton import Skeleton
 from axis.envelope.tree import local_name, place_of
-from axis.envelope.types.gate import Gate
 from axis.envelope.types.paths import Found, Way, way_of
+from axis.envelope.types.payload_schema import Gate
 from axis.envelope.types.rules import FILE, Rules, parse_rules
 from axis.envelope.values import DocumentId, Message, OrganId, Organization
 

@@ -22,7 +22,8 @@ from axis.envelope.values import DOCUMENT, EDXML_VERSION, STATUS, Envelope, Mess
 if TYPE_CHECKING:
     from lxml import etree
 
-    from axis.envelope.limits import Limits, Scan
+    from axis.envelope.limits import Limits
+    from axis.envelope.prescan import Scan
     from axis.envelope.skeleton import Skeleton
     from axis.envelope.types.reader import MessageType
 

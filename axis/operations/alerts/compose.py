@@ -14,7 +14,7 @@ import msgspec
 
 from axis.delivery.workdays import VIETNAM
 from axis.errors import Fault, Lang, Refusal
-from axis.formats.plain import one_line
+from axis.formats.sanitizing import one_line
 from axis.operations.alerts.decide import Kind
 from axis.store.alarms import AlarmRecord, Message
 

@@ -12,10 +12,10 @@ from typing import Final
 from axis.errors import AxisError, Lang
 from axis.operations.alerts.compose import MAIL, TAG, body_of, mail_of
 from axis.sections import AlertSettings
-from axis.services.key_files import read_key_file
-from axis.services.webhooks.keys import read_courier_key
-from axis.services.webhooks.notice import sign_request
-from axis.services.webhooks.reach import Reach, demand_url
+from axis.services.installation.key_files import read_key_file
+from axis.services.systems.webhooks.keys import read_courier_key
+from axis.services.systems.webhooks.notice import sign_request
+from axis.services.systems.webhooks.transport import Reach, demand_url
 from axis.settings import Settings
 from axis.store.alarms import Message
 

@@ -24,7 +24,7 @@ from axis.metrics import count
 from axis.operations.alerts.compose import MAIL, write
 from axis.operations.alerts.decide import Decision, Kind, decide
 from axis.operations.alerts.send import Sender, check_settings, targets
-from axis.operations.doctor.examine import examine
+from axis.operations.doctor.runner import examine
 from axis.operations.doctor.values import Answer, Verdict, subject_of, verdict_of
 from axis.settings import Settings
 from axis.store.alarms import (

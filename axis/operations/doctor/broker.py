@@ -5,12 +5,13 @@ from __future__ import annotations
 import asyncio
 import re
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from email.utils import parsedate_to_datetime
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
+import sqlalchemy as sa
 from aiormq.abc import AbstractConnection
 from aiormq.exceptions import ChannelNotFoundEntity
 
@@ -29,12 +30,10 @@ from axis.broker.topology import (
     system_queue,
 )
 from axis.delivery.lanes import Lane
+from axis.settings import Settings
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
 from axis.store.systems import queued_systems
-
-if TYPE_CHECKING:
-    from axis.operations.doctor.values import CheckContext
 
 #: RabbitMQ under an alarm confirms nothing: how long to wait for a confirm.
 _CONFIRM_S: Final = 1.5
@@ -79,7 +78,7 @@ class Broker:
         ]
 
 
-def look(context: CheckContext) -> Broker:
+def look(settings: Settings, engine: sa.Engine, now: Callable[[], datetime]) -> Broker:
     """Read the state of RabbitMQ.
 
     Raises:
@@ -87,7 +86,7 @@ def look(context: CheckContext) -> Broker:
     """
     systems: list[str] = []
     try:
-        with transaction(context.engine) as connection:
+        with transaction(engine) as connection:
             systems = sorted(queued_systems(connection))
     except (DatabaseUnavailableError, SchemaOutdatedError):
         pass  # the queues that every installation has are checked anyway
@@ -103,8 +102,8 @@ def look(context: CheckContext) -> Broker:
         },
     }
     broker = Broker(wanted=wanted)
-    asyncio.run(_ask(context.settings.amqp.url, broker))
-    _look_from_above(context, broker)
+    asyncio.run(_ask(settings.amqp.url, broker))
+    _look_from_above(settings, broker, now)
     return broker
 
 
@@ -155,18 +154,18 @@ async def _takes(connection: AbstractConnection) -> bool:
     return True
 
 
-def _look_from_above(context: CheckContext, broker: Broker) -> None:
-    amqp = context.settings.amqp.url
-    url = context.settings.hub.management or management_url(amqp)
+def _look_from_above(settings: Settings, broker: Broker, now: Callable[[], datetime]) -> None:
+    amqp = settings.amqp.url
+    url = settings.hub.management or management_url(amqp)
     broker.management = shown(url)
     vhost = vhost_of(amqp)
     try:
         with View(url, timeout_s=_MANAGEMENT_S) as view:
-            before = context.now()
+            before = now()
             overview = view.ask("overview")
             if overview.is_error:
                 raise BusUnavailableError(reason=f"HTTP {overview.status_code}")
-            ours = before + (context.now() - before) / 2
+            ours = before + (now() - before) / 2
             if "date" in overview.headers:
                 broker.clock = (parsedate_to_datetime(overview.headers["date"]), ours)
             broker.nodes = view.read("nodes")

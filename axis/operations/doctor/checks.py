@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from axis.operations.doctor import machine, proof, rabbitmq, records, work
+from axis.operations.doctor import database as records
+from axis.operations.doctor import machine, rabbitmq
+from axis.operations.doctor import traffic as work
+from axis.operations.doctor import trust as proof
 from axis.operations.doctor.values import Check
 
 _DB: Final = ("database",)

@@ -16,7 +16,7 @@ from axis.broker.errors import BusUnavailableError
 from axis.errors import AxisError
 from axis.formats.forms import as_saved
 from axis.ledger.tokenuri import is_token_uri
-from axis.operations.doctor.places import LOSES, file_system_of, free_space
+from axis.operations.doctor.disks import LOSES, file_system_of, free_space
 from axis.operations.doctor.values import CheckContext, Findings
 from axis.settings import RUNNING, Settings
 from axis.store.bodies import open_bodies
@@ -24,7 +24,7 @@ from axis.store.bodies.errors import BodyCorruptError, BodyStoreFullError
 from axis.store.bodies.opening import check_bodies
 from axis.store.checks import bytes_since, time_of
 from axis.store.engine import transaction
-from axis.trust.modes import others_may_open
+from axis.trust.file_modes import others_may_open
 
 _WEEK: Final = timedelta(days=7)
 _LOCAL: Final = ("127.", "localhost", "::1")

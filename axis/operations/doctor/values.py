@@ -82,7 +82,7 @@ class CheckContext:
     def _broker(self) -> Broker:
         from axis.operations.doctor.broker import look
 
-        return look(self)
+        return look(self.settings, self.engine, self.now)
 
     def seen(self, broker: Broker) -> None:
         """Use this state of RabbitMQ instead of reading it."""

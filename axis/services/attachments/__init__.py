@@ -19,7 +19,7 @@ All take the id of the authenticated system, which has access to its own uploads
 
 from __future__ import annotations
 
-from axis.services.attachments.storing import StoredPart, find_part, store_part
+from axis.services.attachments.storage import StoredPart, find_part, store_part
 from axis.services.attachments.uploads import (
     Upload,
     append_upload,

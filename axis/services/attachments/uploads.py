@@ -17,16 +17,15 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.services.attachments.errors import PartMismatchError
-from axis.services.attachments.reserving import Reservation, begin_upload
-from axis.services.attachments.storing import StoredPart, record_stored
+from axis.services.attachments.reservations import Reservation, begin_upload
+from axis.services.attachments.storage import StoredPart, record_stored
 from axis.settings import PartSettings
 from axis.store.bodies import Bodies, StoredBody
+from axis.store.bodies.disk_space import Room
 from axis.store.bodies.errors import UploadGoneError
-from axis.store.bodies.room import Room
 from axis.store.bodies.store import Appending
 from axis.store.bodies.threads import in_threads
-from axis.store.engine import transaction
-from axis.store.parts import (
+from axis.store.detached_attachments import (
     UploadRecord,
     forget_upload,
     mark_completed,
@@ -34,6 +33,7 @@ from axis.store.parts import (
     touch_upload,
     upload_of,
 )
+from axis.store.engine import transaction
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

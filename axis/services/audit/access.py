@@ -20,13 +20,13 @@ import sqlalchemy as sa
 from axis.errors import AxisError
 from axis.ledger.entry import Entry, Sealer
 from axis.ledger.events import Event
-from axis.services.key_files import read_key_file
-from axis.services.people.account import account
-from axis.services.people.acts import Order, demand_role
+from axis.services.accounts.admin_actions import Order, demand_role
+from axis.services.accounts.os_account import account
+from axis.services.installation.key_files import read_key_file
 from axis.settings import AuditSettings, Settings
 from axis.store.engine import Right, right_of
 from axis.store.exports import record_export
-from axis.trust.duties import Role
+from axis.trust.roles import Role
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -17,6 +17,7 @@ from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import LoggedEntry
 from axis.ledger.note import VerifierKey
+from axis.services.accounts.access_log import Look, record_look
 from axis.services.audit.access import admit_auditor, export_sealer, record
 from axis.services.audit.branch import branch_of
 from axis.services.audit.formats import WRITERS
@@ -31,7 +32,6 @@ from axis.services.audit.manifest import (
 from axis.services.audit.rows import Choice, Row, make_row
 from axis.services.ledger.checkpoints import choose_log, signed_checkpoint
 from axis.services.ledger.tilefolder import write_durably
-from axis.services.people.readings import Look, record_look
 from axis.settings import Settings
 from axis.store.directory import load_directory
 from axis.store.engine import transaction

@@ -12,7 +12,7 @@ from axis.errors import AxisError
 from axis.formats.bounded import read_file
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.note import Note, NoteSigner, VerifierKey, parse_note, verify_note
-from axis.services.key_files import read_signer
+from axis.services.installation.key_files import read_signer
 from axis.services.ledger.signing import origin_of, signer_named
 from axis.services.ledger.tilefolder import write_durably
 from axis.settings import Settings

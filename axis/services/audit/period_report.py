@@ -16,7 +16,7 @@ from axis.services.audit.report_pdf import write_pdf
 from axis.services.audit.report_xlsx import write_xlsx
 from axis.services.ledger.checkpoints import choose_log
 from axis.settings import Settings
-from axis.store.audit_figures import figures, midnight
+from axis.store.audit_statistics import figures, midnight
 from axis.store.checkpoints import last_checkpoint, last_cosigned, last_timestamp
 from axis.store.engine import transaction
 

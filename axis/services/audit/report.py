@@ -10,8 +10,8 @@ from typing import Final, NamedTuple
 from axis.delivery.causes import CAUSES
 from axis.delivery.states import State
 from axis.errors import Fault, Lang, Refusal
-from axis.services.trace.summary import STATES
-from axis.store.audit_figures import Figures
+from axis.services.search.trace.summary import STATES
+from axis.store.audit_statistics import Figures
 from axis.trust.values import Weakness
 
 _STYLE: Final = """

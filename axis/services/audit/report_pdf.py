@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from axis.errors import Lang
 from axis.services.audit.report import Section, heading, legend, none, period, sections
-from axis.store.audit_figures import Figures
+from axis.store.audit_statistics import Figures
 
 if TYPE_CHECKING:
     from axis.formats.pdf import ReportPdf

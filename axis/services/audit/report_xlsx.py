@@ -9,7 +9,7 @@ from datetime import date, datetime
 from axis.errors import Lang
 from axis.formats.writing import add_columns_chart, new_workbook, write_sheet
 from axis.services.audit.report import heading, period, sections
-from axis.store.audit_figures import Figures
+from axis.store.audit_statistics import Figures
 
 
 def write_xlsx(

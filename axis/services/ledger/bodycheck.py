@@ -11,7 +11,7 @@ import sqlalchemy as sa
 from axis.errors import AxisError
 from axis.ledger.entry import parse_leaf
 from axis.ledger.events import Event
-from axis.ledger.examine import Finding, PlainRow, Wrong
+from axis.ledger.row_check import Finding, PlainRow, Wrong
 from axis.store.bodies import Bodies
 from axis.store.bodies.errors import BodyCorruptError, BodyMissingError
 from axis.store.retention import purged_among
@@ -25,7 +25,7 @@ def wrong_bodies(
     """Return a finding for each accepted package in ``rows`` whose stored bytes are wrong.
 
     Each body is read and hashed, except purged ones. The rows themselves are checked elsewhere
-    (:func:`axis.ledger.examine.examine_rows`).
+    (:func:`axis.ledger.row_check.examine_rows`).
     """
     accepted = dict(_accepted(rows))
     purged = purged_among(connection, set(accepted.values()))

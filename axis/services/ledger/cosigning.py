@@ -18,8 +18,8 @@ from axis.ledger.merkle import consistency_proof
 from axis.ledger.note import Note, VerifierKey, parse_note, parse_verifier_key
 from axis.ledger.tiles import TileNodes
 from axis.services.ledger.tilefolder import TileFolder
-from axis.services.witness.errors import WitnessUnusableError
-from axis.services.witness.judge import encode_request
+from axis.services.ledger.witness.errors import WitnessUnusableError
+from axis.services.ledger.witness.validation import encode_request
 from axis.store.checkpoints import (
     Cosignature,
     SignedCheckpoint,

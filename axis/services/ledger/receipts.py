@@ -22,9 +22,9 @@ from axis.ledger.opening import open_entry
 from axis.ledger.proof import Proof
 from axis.ledger.receipt import make_receipt
 from axis.ledger.tiles import TileNodes
-from axis.services.cache import FRESH_S
+from axis.services.installation.cache import FRESH_S
 from axis.services.ledger.signing import folder_of
-from axis.services.trace.gather import DocumentHistory, gather_one
+from axis.services.search.trace.history import DocumentHistory, gather_one
 from axis.settings import Settings
 from axis.store.checkpoints import (
     SignedCheckpoint,

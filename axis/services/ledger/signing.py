@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from axis.errors import AxisError
 from axis.ledger.note import HeldKey, NoteSigner
 from axis.ledger.tokenuri import is_token_uri, parse_token_uri
-from axis.services.key_files import make_notary_key, make_salt_key, read_signer
+from axis.services.installation.key_files import make_notary_key, make_salt_key, read_signer
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
 from axis.trust.token import TokenKey, open_token_key

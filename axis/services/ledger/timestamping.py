@@ -18,11 +18,11 @@ from cryptography import x509
 
 from axis.errors import AxisError
 from axis.ledger.timestamp import make_request, verify_token
+from axis.services.installation.http import refusals_closed
 from axis.settings import Settings
 from axis.store.checkpoints import Timestamp, add_timestamp, last_checkpoint, last_timestamp
 from axis.store.engine import transaction
 from axis.trust.extensions import strip_malformed_extensions
-from axis.trust.fetch import refusals_closed
 
 _LOG: Final = logging.getLogger(__name__)
 _TIMEOUT_S: Final = 10.0

@@ -20,9 +20,9 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
-from axis.ledger.examine import Finding, Wrong, examine_rows
 from axis.ledger.locate import TrustedTiles, locate, root_of_parts
 from axis.ledger.note import VerifierKey
+from axis.ledger.row_check import Finding, Wrong, examine_rows
 from axis.ledger.tiles import WIDTH
 from axis.services.ledger.bodycheck import wrong_bodies
 from axis.services.ledger.tilefolder import TileFolder

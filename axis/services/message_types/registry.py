@@ -10,7 +10,8 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.envelope.limits import DEFAULT, prescan
+from axis.envelope.limits import DEFAULT
+from axis.envelope.prescan import prescan
 from axis.envelope.tree import parse_tree
 from axis.envelope.types.check import Stored, check
 from axis.envelope.types.errors import TypeRefusedError
@@ -18,7 +19,7 @@ from axis.envelope.types.reader import MessageType
 from axis.envelope.types.registry import State, TypeRegistry, built_in
 from axis.envelope.types.rules import Rules
 from axis.errors import AxisError
-from axis.services.cache import Cached
+from axis.services.installation.cache import Cached
 from axis.settings import Settings
 from axis.store.bodies import open_bodies
 from axis.store.bodies.errors import BodyMissingError

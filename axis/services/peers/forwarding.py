@@ -27,13 +27,13 @@ from axis.delivery.values import Delivery
 from axis.errors import AxisError
 from axis.ledger.entry import Entry, Sealer
 from axis.ledger.events import Event
-from axis.services.mailbox.take import find_delivery, take_step
+from axis.services.deliveries.mailbox import find_delivery, take_step
 from axis.store.bodies import Bodies
 from axis.store.bodies.threads import in_threads
 from axis.store.deliveries import delivery_for, save_deliveries
+from axis.store.detached_attachments import parts_of_packages
 from axis.store.engine import transaction
 from axis.store.ledger import append, entry_by_id
-from axis.store.parts import parts_of_packages
 from axis.store.peers import (
     Bundle,
     RefusedThere,

@@ -14,8 +14,8 @@ import msgspec
 
 from axis.delivery.causes import CAUSES
 from axis.delivery.states import FINAL, State
+from axis.services.reports.locations import Place
 from axis.services.reports.periods import Kind, period_of
-from axis.services.reports.places import Place
 from axis.store.assignments import Assignment
 from axis.store.messages import Refused
 from axis.store.reports import Line

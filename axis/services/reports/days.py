@@ -11,8 +11,8 @@ from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
 from axis.services.reports.closing import closed, keep
 from axis.services.reports.daily import DayLine, DayReport, Days, add_due, add_refused, count
+from axis.services.reports.locations import place_of
 from axis.services.reports.periods import Period
-from axis.services.reports.places import place_of
 from axis.store.assignments import due_between
 from axis.store.directory import load_directory
 from axis.store.engine import transaction

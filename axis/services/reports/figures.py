@@ -17,8 +17,8 @@ from axis.delivery.lanes import Lane
 from axis.delivery.states import State
 from axis.delivery.workdays import VIETNAM, Workdays
 from axis.directory.snapshot import Directory
+from axis.services.reports.locations import Place, lineage, place_of
 from axis.services.reports.periods import Period
-from axis.services.reports.places import Place, lineage, place_of
 from axis.services.reports.tally import Tally
 from axis.store.reports import Carried, DeadlineRow, Written
 from axis.trust.attachments import PENDING

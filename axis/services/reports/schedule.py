@@ -12,8 +12,8 @@ from axis.directory.values import Level
 from axis.errors import Lang
 from axis.sections import ScheduledReport
 from axis.services.reports.errors import ScheduleWrongError
-from axis.services.reports.forms import Form
 from axis.services.reports.periods import Kind, Period, last_closed, parse_period
+from axis.services.reports.rendering import Form
 from axis.services.reports.scope import By
 
 #: Delay before figures are closed, so that all earlier events have been recorded.

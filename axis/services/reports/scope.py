@@ -13,7 +13,7 @@ import sqlalchemy as sa
 from axis.directory.snapshot import Directory
 from axis.directory.values import Level
 from axis.errors import AxisError
-from axis.services.reports.places import Place, place_of
+from axis.services.reports.locations import Place, place_of
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 

@@ -24,8 +24,8 @@ from axis.services.reports.columns import (
 )
 from axis.services.reports.daily import NUMBERS, UNANSWERED, Day, DayReport
 from axis.services.reports.figures import Report
+from axis.services.reports.locations import Place
 from axis.services.reports.periods import Kind, Period
-from axis.services.reports.places import Place
 from axis.services.reports.scope import By, Scope, grouped
 from axis.services.reports.tally import SHARES, Tally
 

@@ -13,7 +13,7 @@ from typing import Final, Self
 
 import msgspec
 
-from axis.store.figures import percentile
+from axis.store.statistics import percentile
 
 #: The reported percentiles of delivery times.
 SHARES: Final[Mapping[str, float]] = {"p50": 0.5, "p90": 0.9, "p99": 0.99}
@@ -51,7 +51,7 @@ class Tally(msgspec.Struct, kw_only=True):
     pdf_invalid: int = 0
     pdf_unsigned: int = 0
     pdf_indeterminate: int = 0
-    #: lane → bucket of :mod:`axis.store.figures` → confirmed deliveries
+    #: lane → bucket of :mod:`axis.store.statistics` → confirmed deliveries
     times: dict[str, dict[int, int]] = msgspec.field(default_factory=dict)
 
     def add(self, other: Tally) -> None:

@@ -15,8 +15,8 @@ from typing import Final, Protocol, Self
 from uuid import UUID
 
 from axis.errors import AxisError
+from axis.store.bodies.disk_space import Room
 from axis.store.bodies.errors import BodyMissingError
-from axis.store.bodies.room import Room
 
 #: Largest piece, in bytes, that a body is read in.
 PIECE: Final = 256 * 1024

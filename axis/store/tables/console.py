@@ -67,7 +67,7 @@ TRAFFIC_HOUR = sa.Table(
 )
 
 #: Numbers of deliveries by the hour in which their package was judged. ``bucket`` is their duration
-#: or outcome: axis.store.figures.
+#: or outcome: axis.store.statistics.
 TRAFFIC = sa.Table(
     "traffic",
     METADATA,

@@ -102,7 +102,7 @@ class VisibleContent:
             stop = _OBJECT_END.search(self._data, offset)
             if stop is not None and stop["end"]:
                 return [
-                    generic.IndirectObject(int(number), int(generation), resolver)
+                    generic.IndirectObject(int(number), int(generation), resolver)  # type: ignore[no-untyped-call]
                     for number, generation in _REFERENCE.findall(self._data, offset, stop.start())
                 ]
         return _load(resolver, reference)

@@ -20,7 +20,7 @@ from axis.services.ledger.witness_monitor import WitnessMonitor
 from axis.settings import Settings
 from axis.store.ledger import has_waiting
 from axis.store.lock import Lock, hold_lock
-from axis.workers.notary.following import Follower
+from axis.workers.notary.standby import Follower
 from axis.workers.notary.term import NotaryTerm
 
 _LOG: Final = logging.getLogger(__name__)

@@ -18,7 +18,7 @@ from axis.settings import Settings
 from axis.store.checkpoints import last_checkpoint
 from axis.store.engine import transaction
 from axis.store.ledger import demand_epoch, latest_log, open_log, sequence, take_over
-from axis.workers.notary.clockguard import ClockGuard
+from axis.workers.notary.clock_guard import ClockGuard
 from axis.workers.notary.publisher import Publisher
 
 _LOG: Final = logging.getLogger(__name__)

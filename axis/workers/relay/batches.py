@@ -8,8 +8,8 @@ from typing import Final
 
 from axis.broker.consumer import Taken
 from axis.broker.notices import IntakeNotice
-from axis.workers.relay.commit import Committed
-from axis.workers.relay.judge import ValidatedPackage
+from axis.services.packages.commit import Committed
+from axis.services.packages.validation import ValidatedPackage
 from axis.workers.relay.stages import Stages
 
 #: Deliveries that one transaction creates at most, unless a single package has more receivers. This

@@ -28,9 +28,9 @@ from typing import Final, Self
 from axis.envelope.limits import Limits
 from axis.envelope.package import EDXML_ONLY, Types
 from axis.errors import AxisError, Fault, Refusal
-from axis.trust.examine.inspect import Inspection, inspect_all
-from axis.trust.examine.places import Places
-from axis.trust.examine.wire import decode_answers, encode_answers
+from axis.trust.inspection.inspect import Inspection, inspect_all
+from axis.trust.inspection.slots import Places
+from axis.trust.inspection.wire import decode_answers, encode_answers
 
 _CONTEXT: Final = multiprocessing.get_context("forkserver")
 _PRELOAD: Final = ["axis.workers.relay.isolation"]
@@ -93,7 +93,7 @@ class Pool:
     def submit(self, body: bytes) -> Inspection | Refusal:
         """Examine a package in a free process, for which this waits.
 
-        The result is that of :func:`axis.trust.examine.inspect.inspect`.
+        The result is that of :func:`axis.trust.inspection.inspect.inspect`.
 
         Raises:
             AxisError: ``examine.unavailable``: no process can be started now.

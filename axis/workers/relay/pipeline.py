@@ -37,20 +37,20 @@ from axis.delivery.lanes import Lane
 from axis.delivery.quarantine import QuarantinePolicy
 from axis.errors import AxisError, Fault
 from axis.ledger.entry import Sealer
-from axis.services.inspection.guard import AttachmentGuard
+from axis.services.attachments.inspection.guard import AttachmentGuard
+from axis.services.packages.commit import Committed, commit
+from axis.services.packages.detached_attachments import parts_for
+from axis.services.packages.reference_data import ReferenceSource
+from axis.services.packages.validation import Reference, ValidatedPackage, judge
 from axis.store.bodies import Bodies
 from axis.store.deliveries import mark_offered
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.unjudged import set_aside
+from axis.store.pending_packages import set_aside
 from axis.workers.relay.batches import Examined, Outcome, SetAside
-from axis.workers.relay.commit import Committed, commit
-from axis.workers.relay.examiners import Examiners
-from axis.workers.relay.figures import tell_figures
-from axis.workers.relay.judge import Reference, ValidatedPackage, judge
-from axis.workers.relay.parts import parts_for
-from axis.workers.relay.reference import ReferenceSource
+from axis.workers.relay.inspectors import Examiners
 from axis.workers.relay.stages import Stages
+from axis.workers.relay.telemetry import tell_figures
 
 T = TypeVar("T")
 

@@ -9,13 +9,13 @@ from typing import Final
 
 from axis.delivery.admission.policy import parse_policy
 from axis.envelope.limits import Limits
-from axis.services.opening import open_bodies, open_checked_database, open_sealer
-from axis.services.trust_source import open_trust_folder
+from axis.services.certificates.trust_source import open_trust_folder
+from axis.services.installation.resources import open_bodies, open_checked_database, open_sealer
+from axis.services.packages.reference_data import ReferenceSource
 from axis.settings import Settings
 from axis.workers.process import run_until_signal
 from axis.workers.relay.batches import Outcome
-from axis.workers.relay.examiners import Examiners
-from axis.workers.relay.reference import ReferenceSource
+from axis.workers.relay.inspectors import Examiners
 from axis.workers.relay.worker import Worker
 
 #: Python's thread switch interval. A worker's threads wait for servers far more often than they

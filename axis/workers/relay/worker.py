@@ -20,16 +20,16 @@ from axis.broker.publisher import Publisher
 from axis.broker.topology import declare_system_queues, declare_topology, intake_queue
 from axis.delivery.lanes import Lane
 from axis.ledger.entry import Sealer
-from axis.services.inspection.guard import AttachmentGuard
-from axis.services.inspection.signatures import SignatureChecker
+from axis.services.attachments.inspection.guard import AttachmentGuard
+from axis.services.attachments.inspection.signatures import SignatureChecker
+from axis.services.packages.reference_data import ReferenceSource
 from axis.settings import Settings
 from axis.store.bodies import Bodies
 from axis.store.errors import DatabaseUnavailableError
 from axis.workers.relay.batch_queue import BatchQueue, side_by_side
 from axis.workers.relay.batches import Outcome
-from axis.workers.relay.examiners import Examiners
+from axis.workers.relay.inspectors import Examiners
 from axis.workers.relay.pipeline import GROUP, Pipeline
-from axis.workers.relay.reference import ReferenceSource
 
 log = logging.getLogger(__name__)
 

@@ -16,7 +16,7 @@ from typing import Final, TextIO
 import msgspec
 
 from axis.errors import AxisError
-from axis.formats.plain import escape_unseen, one_line, visible
+from axis.formats.sanitizing import escape_unseen, one_line, visible
 from axis.sections import LogSettings
 
 _FORMATS: Final = ("text", "json")

@@ -17,8 +17,8 @@ from prometheus_client.multiprocess import MultiProcessCollector
 from axis.sections import MetricSettings
 from axis.settings import Settings
 from axis.store.engine import open_reader
+from axis.workers.serve.collector import Figures
 from axis.workers.serve.errors import MetricsAddressError
-from axis.workers.serve.figures import Figures
 
 
 @contextmanager

@@ -11,14 +11,14 @@ import msgspec
 
 from axis.formats.decoding import decode
 from axis.formats.forms import as_saved
-from axis.services.key_files import (
+from axis.services.installation.key_files import (
     make_notary_key,
     make_salt_key,
     replace_private,
     write_key_file,
 )
 from axis.services.ledger.signing import has_key
-from axis.services.webhooks.keys import make_courier_key
+from axis.services.systems.webhooks.keys import make_courier_key
 from axis.settings import RUNNING, Settings
 from axis.store.engine import check_durability, open_engine
 from axis.store.migrate import upgrade
@@ -83,13 +83,3 @@ def tell_commands(settings: Settings) -> Path:
     told = msgspec.toml.encode(msgspec.structs.replace(settings, home=home))
     replace_private(config.with_name(RUNNING), told)
     return config
-
-
-def console_url(settings: Settings) -> str:
-    """Return the URL of the web console for people."""
-    gateway = settings.gateway
-    if gateway.url:
-        return f"{gateway.url.rstrip('/')}/console"
-    host = f"[{gateway.host}]" if ":" in gateway.host else gateway.host
-    scheme = "https" if gateway.tls_certificate else "http"
-    return f"{scheme}://{host}:{gateway.port}/console"

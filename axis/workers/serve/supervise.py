@@ -15,18 +15,11 @@ import threading
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from functools import partial
-from importlib import import_module
 from multiprocessing.process import BaseProcess
-from multiprocessing.synchronize import Event
-from typing import TYPE_CHECKING
 
 from axis.errors import AxisError
 from axis.settings import Settings
-from axis.workers.serve.begin import say_refusal
-
-if TYPE_CHECKING:
-    from sqlalchemy import Engine
+from axis.workers.serve.startup import say_refusal
 
 log = logging.getLogger(__name__)
 
@@ -68,7 +61,7 @@ class Supervisor:
         Args:
             settings: passed to each process.
             targets: process name → the function that it runs.
-            before: runs first in each process, such as :func:`axis.workers.serve.begin.begin`;
+            before: runs first in each process, such as :func:`axis.workers.serve.startup.begin`;
                 importable.
             on_demand: called periodically; returns further processes that are needed now.
         """
@@ -185,104 +178,3 @@ def _run_below(
     except AxisError as error:
         say_refusal(name, error.refusal)
         sys.exit(REFUSED)
-
-
-def serve_notary(settings: Settings) -> None:
-    """Run the notary in this process until SIGTERM or SIGINT."""
-    from axis.store.engine import open_engine
-    from axis.workers.notary.process import run
-
-    stop = threading.Event()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: stop.set())
-    run(open_engine(settings.database_url), settings, stop)
-
-
-def serve_gateway(settings: Settings, listening: Event | None = None) -> None:
-    """Run the HTTP APIs in this process until SIGTERM or SIGINT; signals when they listen.
-
-    The APIs are in ``adapters``, which ``axis`` imports by name only.
-    """
-    import_module("adapters.gateway.serve").run(settings, listening)
-
-
-def check_gateway_address(settings: Settings) -> None:
-    """Check that the HTTP APIs can listen on their address.
-
-    Raises:
-        AxisError: ``gateway.address``, the address cannot be used.
-    """
-    import_module("adapters.gateway.serve").check_address(settings.gateway)
-
-
-def serve_hub(settings: Settings) -> None:
-    """Run the AMQP API in this process until SIGTERM or SIGINT."""
-    import_module("adapters.amqp.hub").work(settings)
-
-
-def serve_peers(settings: Settings) -> None:
-    """Run the links to other axes in this process until SIGTERM or SIGINT."""
-    import_module("adapters.peer.process").work(settings)
-
-
-def serve_courier(settings: Settings) -> None:
-    """Run the courier in this process until SIGTERM or SIGINT."""
-    from axis.workers.courier.process import work
-
-    work(settings)
-
-
-def serve_metrics(settings: Settings) -> None:
-    """Serve metrics to Prometheus in this process until SIGTERM or SIGINT."""
-    from axis.workers.serve.metrics import work
-
-    work(settings)
-
-
-def processes_of(
-    settings: Settings, *, listening: Event | None = None
-) -> dict[str, Callable[[Settings], None]]:
-    """Return the processes of a whole axis, by name; the gateway sets ``listening`` when ready."""
-    from axis.workers.clock.process import work as serve_clock
-    from axis.workers.relay.run import work
-
-    targets: dict[str, Callable[[Settings], None]] = {
-        "notary": serve_notary,
-        "clock": serve_clock,
-        "gateway": partial(serve_gateway, listening=listening),
-        "hub": serve_hub,
-    }
-    if settings.metrics.port:
-        targets["metrics"] = serve_metrics
-    targets |= processes_on_demand(settings)
-    for number in range(settings.relay.workers):
-        targets[f"relay-{number}"] = work
-    return targets
-
-
-def processes_on_demand(
-    settings: Settings, engine: Engine | None = None
-) -> dict[str, Callable[[Settings], None]]:
-    """Return the optional processes for which the database has work now, by name.
-
-    Returns none if the database cannot be reached. Whoever asks often gives an ``engine``, which
-    keeps its connection.
-    """
-    from axis.store.engine import open_engine, transaction
-    from axis.store.peers import peers
-    from axis.store.webhooks import list_webhooks
-
-    database = engine or open_engine(settings.database_url)
-    targets: dict[str, Callable[[Settings], None]] = {}
-    try:
-        with transaction(database) as connection:
-            if peers(connection):
-                targets["peers"] = serve_peers
-            if list_webhooks(connection):
-                targets["courier"] = serve_courier
-    except AxisError:
-        return {}  # tried again at the next call
-    finally:
-        if engine is None:
-            database.dispose()
-    return targets

@@ -1,0 +1,88 @@
+"""Detects files that cannot be sent as they are: empty, still being written, or only a shortcut."""
+
+from __future__ import annotations
+
+import re
+import struct
+import zipfile
+from pathlib import Path
+from typing import Final
+
+from adapters.agent.file_names import visible_name
+from axis.errors import AxisError
+
+#: Endings of temporary files that programs write while they copy or download.
+UNFINISHED: Final = (
+    ".part", ".partial", ".tmp", ".crdownload", ".filepart", ".download", ".opdownload",
+)  # fmt: skip
+#: Endings of files that only lead to a document.
+_SHORTCUTS: Final = frozenset({".lnk", ".url", ".webloc", ".gdoc", ".gsheet", ".gslides"})
+_HEAD: Final = 512
+_TAIL: Final = 64 * 1024
+#: How near its end a PDF must have its end mark; readers accept the same.
+_PDF_END: Final = 1024
+#: The first line of a PDF; a file that only begins with the letters is not judged.
+_PDF: Final = re.compile(rb"%PDF-\d\.\d *[\r\n]")
+_OLE: Final = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"  #: .doc, .xls and .ppt
+_FREE_SECTOR: Final = 0xFFFFFFFF
+
+
+def flaw_of(path: Path) -> AxisError | None:
+    """Return why a file must not be sent as it is now, or None.
+
+    Copy programs may reserve a file's whole length first, so zeros at its end do not count.
+    """
+    name = visible_name(path.name)
+    if not _is_text(path.name):
+        return AxisError("agent.name-unreadable", name=name)
+    if path.is_symlink() or path.suffix.lower() in _SHORTCUTS:
+        return AxisError("agent.shortcut", name=name)
+    try:
+        size = path.stat().st_size
+        if size == 0 or path.is_dir():
+            return AxisError("agent.empty-file", name=name)
+        with path.open("rb") as file:
+            head = file.read(_HEAD)
+            file.seek(max(0, size - _TAIL))
+            tail = file.read().rstrip(b"\0\t\r\n\x1a ")
+        is_whole = not path.name.lower().endswith(UNFINISHED) and _is_whole(path, size, head, tail)
+    except OSError as error:  # also while another program keeps it locked
+        return AxisError("agent.unreadable", name=name, reason=error.strerror or "–")
+    return None if is_whole else AxisError("agent.incomplete", name=name)
+
+
+def _is_text(name: str) -> bool:
+    """Return whether a name is Unicode; one from an old system may be bytes of a code page."""
+    return not any("\ud800" <= letter <= "\udfff" for letter in name)
+
+
+def _is_whole(path: Path, size: int, head: bytes, tail: bytes) -> bool:
+    if not head.strip(b"\0"):
+        return False
+    if _PDF.match(head):
+        return b"%%EOF" in tail[-_PDF_END:]
+    if head.startswith(b"PK\x03\x04"):  # .docx, .xlsx, .odt, .zip
+        return zipfile.is_zipfile(path)
+    if head.startswith(_OLE) and len(head) == _HEAD and head[30] in (9, 12):
+        return _has_all_sectors(path, size, head)
+    return True
+
+
+def _has_all_sectors(path: Path, size: int, head: bytes) -> bool:
+    """Return whether an old Office file has every sector that its allocation table lists.
+
+    [MS-CFB] 2.2 and 2.3; the first 109 parts of the table, which are listed in the header.
+    """
+    length = 1 << head[30]
+    count = min(struct.unpack_from("<I", head, 44)[0], 109)
+    with path.open("rb") as file:
+        for index, sector in enumerate(struct.unpack_from(f"<{count}I", head, 76)):
+            file.seek((sector + 1) * length)
+            part = file.read(length)
+            if len(part) < length:
+                return False
+            entries = struct.unpack(f"<{length // 4}I", part)
+            used = max((i for i, entry in enumerate(entries) if entry != _FREE_SECTOR), default=-1)
+            if used >= 0 and (index * len(entries) + used + 1) * length >= size:
+                return False
+    return True

@@ -1,0 +1,60 @@
+"""The resources that the threads of an agent and its VXP API share."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from pathlib import Path
+
+from adapters.agent.folders import Places
+from adapters.agent.settings import AgentSettings, load_agent_settings, open_signer, read_text
+from adapters.agent.spool import Spool, SpoolMemory
+from adapters.agent.trust_refresh import RefreshingTrust
+from adapters.agent.vxp_endpoint import listening_at
+from adapters.client import Client
+from axis.trust.sign import Signer
+
+
+class AgentContext:
+    """The folder, settings, key and connections that all parts of an agent share."""
+
+    def __init__(self, home: Path, *, listen: str | None = None) -> None:
+        """Read the settings; nothing is sent yet.
+
+        Args:
+            home: the folder.
+            listen: address of the VXP API, which overrides the settings.
+
+        Raises:
+            AxisError: the settings are invalid.
+        """
+        self.places = Places(home.absolute())
+        self.settings: AgentSettings = load_agent_settings(self.places.home)
+        self.listening = listening_at(self.settings.vxp, listen=listen)
+        self.places.prepare()
+
+    @cached_property
+    def signer(self) -> Signer:
+        """The office's key, opened when first needed; an unavailable token is tried again."""
+        return open_signer(self.settings, self.places.home)
+
+    def spool(self) -> Spool:
+        """Return a new connection to the spool."""
+        return Spool(self.places.state / "spool.db")
+
+    def client(self, spool: Spool, *, patience_s: float = 20.0) -> Client:
+        """Return a new client.
+
+        Raises:
+            AxisError: a file of the settings is missing.
+        """
+        settings, home = self.settings, self.places.home
+        return Client(
+            settings.url,
+            token=read_text(home, settings.token_file),
+            trust=RefreshingTrust(settings, self.places),
+            log_key=read_text(home, settings.log_key),
+            memory=SpoolMemory(spool),
+            patience_s=patience_s,
+            lang=settings.lang,
+            ca=home / settings.ca if settings.ca else None,
+        )

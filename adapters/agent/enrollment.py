@@ -1,0 +1,327 @@
+"""Enrols an office with one command: from an enrolment bundle to a working folder.
+
+The key and the token are created at the office; the axis gets only the digest of the token. After a
+crash the next call continues with the same ones, which the axis recognises. They belong to one
+bundle, and replace those of an earlier enrolment of the folder only after the approval.
+"""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import json
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+
+import httpx
+import msgspec
+import tomli_w
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ed25519
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from cryptography.x509.oid import NameOID
+from tenacity import Retrying
+
+from adapters.agent.errors import WaitsForApprovalError
+from adapters.agent.folders import Places, keep, remove
+from adapters.agent.settings import FILE, AgentSettings, TokenSettings
+from adapters.agent.vxp_endpoint import secret_of
+from adapters.client.errors import ProblemError, UnreachableError
+from adapters.client.exchange import Request
+from adapters.client.problem import parse_problem
+from adapters.client.setup import Setup, retries
+from axis.errors import AxisError, Lang
+from axis.formats.bounded import read_file
+from axis.formats.forms import read_bytes, read_form
+from axis.services.installation.key_files import replace_private
+from axis.services.systems.enrollment.request import fingerprint_of, statement
+from axis.structs import ready
+from axis.trust.access.tokens import id_of, mint, parse_token
+from axis.trust.algorithms import ECDSA_SHA256, ED25519, RSA_SHA256
+from axis.trust.certificates import read_one
+from axis.trust.keys import PrivateKey, load_key, write_key
+from axis.trust.pki import KeyKind, generate_key
+from axis.trust.sign import Signer, signer_of
+from axis.trust.token import open_token_key, signer_of_token
+
+
+class Bundle(msgspec.Struct, frozen=True, kw_only=True):
+    """The enrolment file that the axis operator gives to an office."""
+
+    url: str
+    office: str
+    code: str
+    log_key: str
+    ca: str = ""
+    crl_urls: tuple[str, ...] = ()
+    anchors: tuple[str, ...] = ()
+    intermediates: tuple[str, ...] = ()
+
+
+class Standing(msgspec.Struct, frozen=True):
+    """What the axis answers."""
+
+    state: str
+    fingerprint: str = ""
+    certificate: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Own:
+    """An existing certificate of the office, with its key in a file or a token."""
+
+    certificate: Path
+    key: Path | None = None
+    pkcs11: TokenSettings | None = None
+
+
+def read_bundle(path: Path) -> Bundle:
+    """Read an enrolment bundle.
+
+    Raises:
+        AxisError: ``agent.bundle``: it is invalid.
+    """
+    try:
+        data = read_bytes(path)
+    except OSError as error:
+        reason = error.strerror or "unreadable"
+        raise AxisError("agent.bundle", path=str(path), reason=reason) from error
+    return read_form(Bundle, data, code="agent.bundle", source=str(path))
+
+
+def enroll(home: Path, bundle: Bundle, *, own: Own | None = None, lang: Lang = "vi") -> Places:
+    """Request enrolment, and create all files that the folder needs.
+
+    Raises:
+        AxisError: ``agent.enrolled``: the folder is already enrolled.
+        WaitsForApprovalError: the request is not approved yet; call again.
+        ProblemError: the axis refused it.
+        UnreachableError: the axis does not answer; call again.
+    """
+    places = Places(home.absolute())
+    if (places.home / FILE).exists():
+        raise AxisError("agent.enrolled", path=str(places.home), office=bundle.office)
+    places.home.mkdir(parents=True, exist_ok=True)
+    places.state.mkdir(mode=0o700, exist_ok=True)
+    keys = places.home / "keys"
+    keys.mkdir(mode=0o700, exist_ok=True)
+    # 1. Create the key and the token, once; they stay at the office.
+    bundle_id = hashlib.sha256(bundle.code.encode()).hexdigest()[:12]
+    pending, last_bundle = f"pending-{bundle_id}", keys / "bundle-id"
+    is_repeated = last_bundle.exists() and last_bundle.read_bytes() == bundle_id.encode()
+    token = own_token(keys / ("token" if is_repeated else f"{pending}.token"))
+    current_key = keys / "office.key"
+    key_file = keys / f"{pending}.key" if (keys / "office.pem").exists() else current_key
+    # 2. Send the request. The same call repeats it and later gets the credentials.
+    try:
+        standing = _request_approval(places, bundle, own or key_file, token, lang)
+    except ProblemError as error:
+        if error.code != "enrollment.used" or own is not None or not current_key.exists():
+            raise
+        key_file = current_key  # this may be the bundle with which the folder got that key
+        standing = _request_approval(places, bundle, key_file, token, lang)
+    # 3. Write the folder's files. The settings come last and complete the enrolment.
+    if own is None and key_file != current_key:
+        replace_private(current_key, key_file.read_bytes())
+    replace_private(keys / "token", token.encode())
+    keep(last_bundle, bundle_id.encode())
+    remove(keys / "token.next")  # of a renewal under the earlier enrolment
+    _write_folder(places, bundle, standing, own)
+    for path in keys.glob("pending-*"):
+        remove(path)
+    places.prepare()
+    return places
+
+
+def _request_approval(
+    places: Places, bundle: Bundle, identity: Own | Path, token: str, lang: Lang
+) -> Standing:
+    """Return the approval of an existing certificate, or of a key file that is made if missing.
+
+    Raises:
+        WaitsForApprovalError: the request is not approved yet.
+    """
+    if isinstance(identity, Path):
+        key = _own_key(identity)
+        asking = _asking_for_certificate(key, bundle, token)
+        spki = key.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
+    else:
+        signer = _signer_of(identity, places)
+        asking = asking_with_certificate(bundle.code, signer, token)
+        spki = signer.certificate.key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
+    standing = ask(bundle.url, asking, ca=bundle.ca, lang=lang)
+    if not standing.certificate:
+        raise WaitsForApprovalError(fingerprint=standing.fingerprint or fingerprint_of(spki))
+    return standing
+
+
+def _own_key(path: Path) -> PrivateKey:
+    if not path.exists():
+        write_key(path, generate_key(KeyKind.P256))
+    return load_key(path)
+
+
+def own_token(path: Path) -> str:
+    """Return the token in a file; make one if there is none that the office has made itself.
+
+    It is on the disk before the axis hears of it, so that no answer that is lost makes it useless.
+    """
+    if path.exists():
+        text = path.read_text(encoding="utf-8").strip()
+        with suppress(AxisError):
+            kept = parse_token(text)
+            if kept.id == id_of(kept.digest):
+                return text
+    text = mint().text
+    replace_private(path, text.encode())
+    return text
+
+
+def _asking_for_certificate(key: PrivateKey, bundle: Bundle, token: str) -> dict[str, str]:
+    name = x509.Name(
+        [
+            x509.NameAttribute(NameOID.COUNTRY_NAME, "VN"),
+            x509.NameAttribute(NameOID.COMMON_NAME, bundle.office[:64]),
+            x509.NameAttribute(NameOID.ORGANIZATION_IDENTIFIER, bundle.office[:64]),
+        ]
+    )
+    builder = x509.CertificateSigningRequestBuilder().subject_name(name)
+    made = builder.sign(
+        key, None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256()
+    )
+    return _asking(bundle.code, _UncertifiedKey(key), token) | {
+        "request": made.public_bytes(Encoding.PEM).decode()
+    }
+
+
+class _UncertifiedKey:
+    """A key without a certificate yet, used to sign the request."""
+
+    def __init__(self, key: PrivateKey) -> None:
+        from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
+        from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
+
+        self._key = key
+        match key:
+            case ec.EllipticCurvePrivateKey():
+                self.algorithm = ECDSA_SHA256
+
+                def sign(data: bytes) -> bytes:
+                    r, s = decode_dss_signature(key.sign(data, ec.ECDSA(hashes.SHA256())))
+                    return r.to_bytes(32, "big") + s.to_bytes(32, "big")
+            case rsa.RSAPrivateKey():
+                self.algorithm = RSA_SHA256
+
+                def sign(data: bytes) -> bytes:
+                    return key.sign(data, padding.PKCS1v15(), hashes.SHA256())
+            case ed25519.Ed25519PrivateKey():
+                self.algorithm = ED25519
+                sign = key.sign
+        self.sign_bytes = sign
+
+
+def _signer_of(credentials: Own, places: Places) -> Signer:
+    certificate = read_one(read_file(credentials.certificate), source=str(credentials.certificate))
+    if credentials.pkcs11 is not None:
+        token = credentials.pkcs11
+        found = open_token_key(
+            Path(token.module),
+            token=token.token,
+            label=token.label,
+            pin_file=Path(token.pin_file),
+            state_folder=places.state,
+        )
+        return signer_of_token(found, certificate)
+    if credentials.key is None:
+        raise AxisError(
+            "agent.bundle", path=str(credentials.certificate), reason="its key is not named"
+        )
+    return signer_of(load_key(credentials.key), certificate)
+
+
+def asking_with_certificate(code: str, signer: Signer, token: str) -> dict[str, str]:
+    """Return the request of an office that has a certificate.
+
+    Args:
+        code: the one-time code, or the token in use.
+        signer: the office's key.
+        token: the token that the office has made.
+    """
+    pem = signer.certificate.x509.public_bytes(Encoding.PEM).decode()
+    return _asking(code, signer, token) | {"certificate": pem}
+
+
+def _asking(code: str, signer: Signer | _UncertifiedKey, token: str) -> dict[str, str]:
+    at = datetime.now(UTC).isoformat(timespec="seconds")
+    digest = parse_token(token).digest.hex()
+    proof = signer.sign_bytes(statement(code, at, digest))
+    return {
+        "code": code,
+        "at": at,
+        "token_sha256": digest,
+        "algorithm": signer.algorithm,
+        "proof": base64.b64encode(proof).decode(),
+    }
+
+
+def ask(url: str, asking: dict[str, str], *, ca: str, lang: Lang) -> Standing:
+    """Send a request to the axis, and return how it stands.
+
+    Raises:
+        ProblemError: the axis refused it.
+        UnreachableError: the axis does not answer; call again.
+    """
+    # Not a secret: with a token, the URL must be https.
+    setup = Setup(url=url, token="-", lang=lang, patience_s=20)  # noqa: S106
+    options = dict(setup.options())
+    options["headers"] = {"Accept-Language": lang}
+    if ca:
+        import ssl
+
+        options["verify"] = ssl.create_default_context(cadata=ca)
+    try:
+        with httpx.Client(**options, timeout=setup.timeout(0)) as http:
+            for attempt in Retrying(**retries(setup, Request(method="POST", path="/enroll"))):
+                with attempt:
+                    response = http.post("/enroll", content=json.dumps(asking))
+    except httpx.TransportError as error:
+        raise UnreachableError(url=url, reason=str(error)) from error
+    if response.status_code not in (200, 202):
+        raise ProblemError(parse_problem(response.status_code, response.content))
+    try:
+        return msgspec.json.decode(response.content, type=ready(Standing))
+    except msgspec.MsgspecError as error:
+        raise AxisError("agent.bundle", path=url, reason="this is no axis") from error
+
+
+def _write_folder(
+    places: Places, bundle: Bundle, standing: Standing, credentials: Own | None
+) -> None:
+    home = places.home
+    for name, texts in (("anchors", bundle.anchors), ("intermediates", bundle.intermediates)):
+        folder = home / "trust" / name
+        folder.mkdir(parents=True, exist_ok=True)
+        for number, text in enumerate(texts):
+            keep(folder / f"{number}.pem", text.encode())
+    (home / "trust/crls").mkdir(exist_ok=True)
+    keep(home / "trust/axis.vkey", f"{bundle.log_key}\n".encode())
+    if bundle.ca:
+        keep(home / "trust/ca.pem", bundle.ca.encode())
+    keep(home / "keys/office.pem", standing.certificate.encode())
+    defaults = AgentSettings(url=bundle.url, office=bundle.office)
+    settings: dict[str, object] = {
+        "url": bundle.url,
+        "office": bundle.office,
+        "crl_urls": list(bundle.crl_urls),
+        "ca": "trust/ca.pem" if bundle.ca else "",
+        "log_key": defaults.log_key,
+    }
+    if credentials is not None and credentials.key is not None:
+        settings["key"] = str(credentials.key.absolute())
+    if credentials is not None and credentials.pkcs11 is not None:
+        settings["pkcs11"] = msgspec.to_builtins(credentials.pkcs11)
+    secret_of(defaults, home)  # for a local eOffice, if there is one
+    keep(home / FILE, tomli_w.dumps(settings).encode())

@@ -1,0 +1,90 @@
+"""Writes a note beside each file in ``outbox`` that is not sent, and removes it afterwards.
+
+The note about a document without a form is itself a form: when staff have filled it in and saved
+it, the document is sent with it.
+"""
+
+from __future__ import annotations
+
+import logging
+import re
+from collections.abc import Collection, Mapping
+from pathlib import Path
+from typing import Final
+
+from adapters.agent.folders import keep, remove
+from axis.formats.forms import read_bytes
+
+log = logging.getLogger(__name__)
+
+#: The ending of a note's name.
+NOTE: Final = ".chua-gui.txt"
+#: File systems allow 255 bytes for a name; a file being written has six more.
+_MOST_BYTES: Final = 249 - len(NOTE)
+#: A line of a form that has not been filled in.
+_OPEN: Final = re.compile(rb'^\s*(\w+) *= *\[? *"\s*"', re.MULTILINE)
+#: Number and notation in one line, as they stand on the document; then the other may be empty.
+_SIGN: Final = re.compile(rb'^\s*(?:number|notation) *= *"[^"\n]*\d[^"\n]*/', re.MULTILINE)
+_QUESTION: Final = b"recipients"
+
+
+def is_note(path: Path) -> bool:
+    """Return whether a file is a note; one that is filled in completely is a form."""
+    if not path.name.lower().endswith(NOTE):
+        return False
+    data = _read(path)
+    if _QUESTION not in data:
+        return True
+    filled = {b"number", b"notation"} if _SIGN.search(data) else set()
+    return not filled.issuperset(_OPEN.findall(data))
+
+
+def show_notes(outbox: Path, notes: Mapping[str, bytes | None]) -> None:
+    """Make the notes in a folder the given ones; what staff have begun to fill in stays.
+
+    Args:
+        outbox: the folder.
+        notes: the text by the name of the document; None: an existing note stays as it is.
+    """
+    wanted = {_free_name(outbox, name, text): text for name, text in notes.items()}
+    for name, text in wanted.items():
+        path = outbox / name
+        if text is not None and not (path.exists() and _QUESTION in _read(path)):
+            _write(path, text)
+    _remove_others(outbox, wanted)
+
+
+def _free_name(outbox: Path, name: str, text: bytes | None) -> str:
+    """Return the name of a note; a form that staff have filled in keeps its own."""
+    path = outbox / _note_name(name)
+    is_form = text is not None and path.exists() and not is_note(path)
+    return _note_name(f"{name} (2)") if is_form else path.name
+
+
+def _note_name(name: str) -> str:
+    return name.encode(errors="ignore")[:_MOST_BYTES].decode(errors="ignore") + NOTE
+
+
+def _write(path: Path, text: bytes) -> None:
+    try:
+        if not path.exists() or path.read_bytes() != text:
+            keep(path, text)
+    except OSError as error:
+        log.warning("a note cannot be written now", extra={"why": error.strerror})
+
+
+def _remove_others(outbox: Path, wanted: Collection[str]) -> None:
+    for path in outbox.glob(f"*{NOTE}"):
+        if path.name not in wanted and is_note(path):
+            try:
+                remove(path)
+            except OSError as error:  # somebody reads it
+                log.warning("a note cannot be removed now", extra={"why": error.strerror})
+
+
+def _read(path: Path) -> bytes:
+    """Return a small text without the zeros of UTF-16."""
+    try:
+        return read_bytes(path).replace(b"\0", b"")
+    except OSError:
+        return b""

@@ -1,0 +1,84 @@
+"""Offers what mends a refused document: the mended package, or the codes of offices named in it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Final
+
+from msgspec.structs import replace
+
+from adapters.agent import staff_notes
+from adapters.agent.compose import LIMITS
+from adapters.agent.outbox import PACKAGES
+from adapters.agent.settings import AgentSettings
+from adapters.agent.spool import StaffNote
+from adapters.client import Client
+from adapters.client.errors import ProblemError
+from axis.envelope.diagnosis import diagnose
+from axis.envelope.package import parse
+from axis.envelope.repair import is_repairable, mend
+from axis.envelope.values import DocumentEnvelope
+from axis.errors import AxisError
+from axis.formats.bounded import read_package
+from axis.trust.sign import Signer, sign_again
+
+#: The mended package, which staff may copy into ``outbox``.
+MENDED: Final = "da-sua.edxml"
+#: Offices that are shown for one name, since many communes have the same.
+_MOST_ALIKE: Final = 10
+
+
+def explain(error: AxisError, package: bytes, client: Client) -> AxisError:
+    """Return the error that names the codes, where staff wrote names of offices; else the same."""
+    if error.code != "recipient.unknown":
+        return error
+    envelope = parse(package, LIMITS, attachments_apart=True).envelope
+    recipients = envelope.recipients if isinstance(envelope, DocumentEnvelope) else ()
+    found = []
+    for name in (office.organ_id for office in recipients if " " in office.organ_id):
+        try:
+            offices = client.search(name, limit=_MOST_ALIKE)
+        except ProblemError:
+            return error
+        found += [f"{office['name']}: {office['code']}" for office in offices]
+    return AxisError("agent.names-for-codes", found="; ".join(found)) if found else error
+
+
+def offer_repair(
+    files: Mapping[str, bytes | Path],
+    told: StaffNote,
+    settings: AgentSettings,
+    open_signer: Callable[[], Signer],
+) -> dict[str, bytes | Path]:
+    """Return the mended package and the text that tells of it; nothing if there is no safe repair.
+
+    Args:
+        files: the files of the refused document, by name.
+        told: why it was refused.
+        settings: of the agent.
+        open_signer: returns the office's key.
+    """
+    packages = [
+        file
+        for name, file in files.items()
+        if isinstance(file, Path) and Path(name).suffix.lower() in PACKAGES
+    ]
+    if len(packages) != 1 or not is_repairable(told.code):
+        return {}
+
+    def current_code(code: str, is_sender: bool) -> str:
+        return settings.office if is_sender and code in settings.former else code
+
+    try:
+        mended = mend(read_package(packages[0]), current_code=current_code, limits=LIMITS)
+        if not mended.repairs or diagnose(mended.body, LIMITS):
+            return {}
+        package = sign_again(mended.body, open_signer())
+    except (AxisError, OSError):
+        return {}  # the refusal stands, with its own next step
+    changes = "; ".join(f"{repair.before} → {repair.after or '–'}" for repair in mended.repairs)
+    offer = AxisError("agent.repaired", name=MENDED, changes=changes[:2000]).refusal
+    text = f"{offer.text(settings.lang)} → {offer.hint(settings.lang)}"
+    note = staff_notes.refused(replace(told, more=(*told.more, text)), settings.lang)
+    return {MENDED: package, "ly-do.txt": note}

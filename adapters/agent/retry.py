@@ -1,0 +1,37 @@
+"""Decides when the agent retries, and whether an error is final for a package."""
+
+from __future__ import annotations
+
+import random
+import time
+from datetime import timedelta
+from typing import Final
+
+from adapters.agent.settings import AgentSettings
+from adapters.client.errors import ProblemError
+from axis.delivery.backoff import Pace, delay
+from axis.errors import AxisError, Fault
+
+#: Statuses that concern the package itself, if the answer has one of the axis's error codes. All
+#: others concern our credentials, the network, a proxy or the axis, and must not refuse a document.
+_ABOUT_THE_PACKAGE: Final = frozenset({413, 422})
+
+
+def is_final(error: AxisError) -> bool:
+    """Return whether an error means that these bytes can never be sent."""
+    if isinstance(error, ProblemError):
+        problem = error.problem
+        is_judged = problem.status in _ABOUT_THE_PACKAGE and problem.code != ""
+        return is_judged and error.fault is Fault.INPUT
+    is_about_agent = error.code.startswith(("client.", "key.", "agent.settings"))
+    return error.fault is Fault.INPUT and not is_about_agent
+
+
+def next_try(settings: AgentSettings, tries: int) -> float:
+    """Return when to retry after so many failures (seconds since the epoch)."""
+    pace = Pace(
+        first=timedelta(seconds=settings.retry_first_s),
+        most=timedelta(seconds=settings.retry_most_s),
+    )
+    wait = delay(tries, pace, chance=random.random())  # noqa: S311  not for security: spreads retries
+    return time.time() + wait.total_seconds()

@@ -1,0 +1,349 @@
+"""Sends documents: from ``outbox`` through the spool to the axis, then to ``sent`` or ``rejected``.
+
+Each step is recorded before the next one; after a crash the agent continues with the recorded step:
+
+1. Build and save the package, then add the job to the spool; from here it will be sent. A package
+   from a local eOffice is in the spool as received, and is signed now.
+2. Upload separate attachments.
+3. Submit the package, and record the verdict in the spool.
+4. Fetch and verify receipts, and create the result folder.
+5. Remove the dropped files, and mark the job as done.
+"""
+
+from __future__ import annotations
+
+import errno
+import logging
+import math
+import shutil
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from uuid import UUID
+
+from msgspec.structs import replace
+
+from adapters.agent import staff_notes
+from adapters.agent.compose import keep_package, make_job, signed_package, told_of
+from adapters.agent.file_names import format_day, safe_name
+from adapters.agent.folders import Places, free_name, keep, lay, remove
+from adapters.agent.notes import NOTE, show_notes
+from adapters.agent.outbox import (
+    FORM_WAITS_S,
+    SENT_PACKAGE,
+    Drop,
+    Held,
+    Looks,
+    is_by_agent,
+    is_ignored,
+)
+from adapters.agent.repairs import explain, offer_repair
+from adapters.agent.reporting import StatusFiles, report_job
+from adapters.agent.retry import is_final, next_try
+from adapters.agent.settings import AgentSettings
+from adapters.agent.spool import OPEN_JOBS, Job, Spool
+from adapters.agent.tracking import RESULT, fetch_office_names
+from adapters.client import Client
+from adapters.client.digests import measure
+from adapters.client.errors import ProblemError
+from axis.errors import AxisError, Fault
+from axis.trust.sign import Signer
+
+log = logging.getLogger(__name__)
+
+
+class Sender:
+    """Sends dropped documents; runs in one thread."""
+
+    def __init__(
+        self,
+        settings: AgentSettings,
+        places: Places,
+        spool: Spool,
+        client: Client,
+        open_signer: Callable[[], Signer],
+    ) -> None:
+        self._settings = settings
+        self._places = places
+        self._spool = spool
+        self._client = client
+        self._open_signer = open_signer
+        self._held: list[Held] = []
+        self._looks = Looks(places.outbox, settle_s=settings.settle_s)
+        self._statuses = StatusFiles(places, spool, settle_s=settings.settle_s, lang=settings.lang)
+
+    def round(self, *, clock: float | None = None) -> int:
+        """Do all steps that are possible now; return how many jobs advanced."""
+        moved = self.take(clock=clock) + self.advance()
+        self._tell()
+        return moved
+
+    def take(self, *, clock: float | None = None) -> int:
+        """Do step 1 for everything that is complete, and write notes beside the rest.
+
+        It needs no axis, so that staff read what is missing while large files are being sent.
+        """
+        moved = 0
+        now = time.monotonic() if clock is None else clock
+        drops, self._held = self._looks.look(now, busy=_busy(self._places, self._spool))
+        for drop in drops:
+            error = self._take(drop)
+            if error is None:
+                moved += 1
+            else:
+                self._held.append(Held(name=drop.name, error=error, is_due=True))
+        moved += self._report()
+        self._tell()
+        return moved
+
+    def advance(self) -> int:
+        """Do the next steps of all jobs that are due, those with large files last."""
+        jobs = self._spool.due(Job, OPEN_JOBS, time.time())
+        return sum(self._advance(job) for job in sorted(jobs, key=lambda job: bool(job.parts)))
+
+    def _tell(self) -> None:
+        """Write a note beside everything in ``outbox`` that is not sent yet."""
+        lang = self._settings.lang
+        notes: dict[str, bytes | None] = {}
+        for files in self._held:
+            if not files.is_due:
+                notes[files.name] = None
+            elif files.error.code == "agent.no-form":
+                notes[files.name] = staff_notes.question(told_of(files.error, lang), lang)
+            else:
+                told = told_of(files.error, lang)
+                notes[files.name] = staff_notes.refused(told, lang, head="waiting")
+        late = (datetime.now(UTC) - timedelta(seconds=FORM_WAITS_S)).isoformat()
+        for job in self._spool.due(Job, OPEN_JOBS, math.inf):
+            if job.sources and job.report_of is None and job.made_at < late:
+                told = job.told or told_of(AxisError("agent.sending", name=job.name), lang)
+                heads = {"accepted": "sent", "refused": "refused"}
+                head = heads.get(job.state, "waiting")
+                notes[job.name] = staff_notes.refused(told, lang, head=head)
+        show_notes(self._places.outbox, notes)
+
+    def _report(self) -> int:
+        """Take the statuses that staff request by files in ``inbox``."""
+        taken = 0
+        for delivery, code, description, source in list(self._statuses.look(time.time())):
+            try:
+                job = report_job(
+                    delivery,
+                    code,
+                    self._places,
+                    self._open_signer(),
+                    now=datetime.now(UTC),
+                    said=description,
+                    source=source,
+                    office_name=self._spool.find_office_name(self._settings.office),
+                )
+            except AxisError as error:
+                log.warning("a status cannot be taken now", extra={"code": error.code})
+                if error.fault is Fault.INPUT:
+                    self._statuses.refuse(self._places.home / source.path, code, error)
+                continue
+            self._spool.put(job)
+            taken += 1
+        return taken
+
+    def _take(self, drop: Drop) -> AxisError | None:
+        """Step 1; return what is in the way of it now.
+
+        A crash before its end leaves only unreferenced bytes, and the drop itself.
+        """
+        try:
+            job = make_job(
+                drop,
+                self._settings,
+                self._places,
+                self._open_signer(),
+                now=datetime.now(UTC),
+                office_name=self._spool.find_office_name(self._settings.office),
+            )
+        except AxisError as error:
+            log.warning("a drop cannot be taken now", extra={"code": error.code})
+            return error
+        except Exception as error:  # of this one; the others go on
+            log.exception("a drop cannot be taken now", extra={"drop": drop.name})
+            if isinstance(error, OSError) and error.errno == errno.ENOSPC:
+                free = shutil.disk_usage(self._places.home).free
+                size = sum(path.stat().st_size for path in drop.paths if path.exists())
+                return AxisError("agent.no-room", got=free, expected=2 * size)
+            reason = (error.strerror if isinstance(error, OSError) else None) or "–"
+            return AxisError("agent.unreadable", name=drop.name, reason=reason)
+        with self._spool.together():
+            # An earlier job with the same bytes may have ended and removed them just now.
+            needed = [digest for digest in (job.sha256, *job.parts) if digest is not None]
+            if all((self._places.bytes / digest).exists() for digest in needed):
+                self._spool.put(job)
+        return None
+
+    def _advance(self, job: Job) -> bool:
+        try:
+            if job.state == "taken":
+                job = self._sign(job)
+            if job.state == "ready":
+                job = self._hand_over(job)
+            if job.state in ("accepted", "refused"):
+                self._show(job)
+        except AxisError as error:
+            if job.state in ("taken", "ready") and is_final(error):
+                more = _more(error)
+                if job.sha256 is not None:
+                    package = (self._places.bytes / job.sha256).read_bytes()
+                    error = explain(error, package, self._client)
+                reason = told_of(error, self._settings.lang, more)
+                job = replace(job, state="refused", told=reason)
+                self._spool.put(job)
+                return True
+            self._later(job, error)
+            return False
+        except Exception as error:  # of this one; the others go on
+            log.exception("a job cannot go on", extra={"job": job.id})
+            self._later(job, self._places.explain_full_disk(error) or AxisError())
+            return False
+        return True
+
+    def _sign(self, job: Job) -> Job:
+        """Step 1 for packages received by VXP.
+
+        After a crash the package is signed again; the first signature was never sent.
+        """
+        assert job.came is not None  # noqa: S101  such a job has its original bytes
+        package = signed_package((self._places.bytes / job.came).read_bytes(), self._open_signer())
+        job = replace(job, state="ready", sha256=keep_package(package, self._places))
+        self._spool.put(job)
+        return job
+
+    def _hand_over(self, job: Job) -> Job:
+        assert job.sha256 is not None  # noqa: S101  only refused jobs have no package
+        # 2. Attachments. Completed uploads are kept; the spool knows the unfinished ones.
+        for part in job.parts:
+            self._client.bring(self._places.bytes / part)
+        # 3. The package. If the answer is lost, submitting the same bytes again returns it.
+        sent = self._client.submit(self._places.bytes / job.sha256, wait_s=self._settings.verdict_s)
+        if sent.state != "accepted":
+            raise AxisError("agent.not-judged", package_id=str(sent.package_id))
+        job = replace(job, state="accepted", package_id=str(sent.package_id), told=None, tries=0)
+        self._spool.put(job)
+        return job
+
+    def _show(self, job: Job) -> None:
+        """Steps 4 and 5: create the result folder, and remove the dropped files."""
+        if job.report_of is not None:
+            self._show_report(job)
+        else:
+            files = self._result(job)
+            folder = self._places.sent if job.state == "accepted" else self._places.rejected
+            if job.target is None:
+                # Record the name first, so that after a crash the folder is not created twice.
+                day = format_day(job.made_at)
+                named = safe_name(job.name, otherwise="van-ban", most=self._places.most_letters)
+                name = free_name(folder, f"{day} {named.removeprefix(f'{day} ')}")
+                job = replace(job, target=name)
+                self._spool.put(job)
+            assert job.target is not None  # noqa: S101  set above
+            lay(folder / job.target, files, making=self._places.making)
+        self._clear(job)
+        reason = job.told if job.state == "refused" else None  # the problem has been resolved
+        self._spool.put(replace(job, state="done", told=reason))
+        for digest in {
+            sha256 for sha256 in (job.sha256, job.came, *job.parts) if sha256 is not None
+        }:
+            with self._spool.together():  # the eOffice may submit the same file again now
+                if not self._spool.needs(digest):
+                    remove(self._places.bytes / digest)
+
+    def _result(self, job: Job) -> dict[str, bytes | Path]:
+        files: dict[str, bytes | Path] = {}
+        earlier: dict[str, bytes | Path] = {}  # what the agent wrote, in a folder that came back
+        for source in job.sources:
+            path = self._places.home / source.path
+            if path.is_file() and measure(path).sha256.hex() == source.sha256:
+                if is_by_agent(path):
+                    earlier[safe_name(f"truoc-{path.name}", otherwise="tep", taken=earlier)] = path
+                    continue
+                # A note that was filled in is a form now.
+                name = path.name.replace(NOTE, ".toml")
+                most = self._places.most_letters
+                files[safe_name(name, otherwise="tep", taken=files, most=most)] = path
+        if job.state == "refused":
+            assert job.told is not None  # noqa: S101  a refusal has its reason
+            files["ly-do.txt"] = staff_notes.refused(job.told, self._settings.lang)
+            if job.came is not None:
+                files["goi-tin.edxml"] = self._places.bytes / job.came
+            mended = offer_repair(files, job.told, self._settings, self._open_signer)
+            return earlier | files | mended
+        assert job.package_id is not None  # noqa: S101  an accepted job has one
+        assert job.sha256 is not None  # noqa: S101  likewise
+        sent = self._client.verdict(UUID(job.package_id), job.sha256)
+        body = (self._places.bytes / job.sha256).read_bytes()
+        for number, receipt in enumerate(self._client.receipts(sent, body=body), 1):
+            event = receipt.event.rsplit("/", 1)[-1].rsplit(":", 1)[-1]
+            files[f"bien-nhan-{number:02}-{event}.tlog-proof"] = receipt.proof.encode()
+        files[SENT_PACKAGE] = body
+        codes = [recipient.address for recipient in sent.recipients]
+        names = fetch_office_names(self._client, self._spool, codes)
+        files[RESULT] = staff_notes.accepted(job, sent, names, self._settings.lang)
+        return earlier | files
+
+    def _show_report(self, job: Job) -> None:
+        """Write the result of a status next to the document that it is about."""
+        folder = (self._places.home / job.sources[0].path).parent if job.sources else None
+        if folder is None or not folder.is_dir():
+            return  # staff have moved it, or the agent created the report itself
+        code = job.name
+        if job.state == "accepted":
+            text = staff_notes.status_text(code, self._settings.lang).encode()
+            keep(folder / f"trang-thai-{code}-da-gui.txt", b"\xef\xbb\xbf" + text)
+        elif job.told is not None:
+            text = staff_notes.refused(job.told, self._settings.lang, head="unreported")
+            keep(folder / f"trang-thai-{code}-bi-tu-choi.txt", text)
+
+    def _clear(self, job: Job) -> None:
+        """Remove the dropped files, if they are still the ones that were sent."""
+        folders = set()
+        for source in job.sources:
+            path = self._places.home / source.path
+            if path.is_file() and measure(path).sha256.hex() == source.sha256:
+                remove(path)
+                folders |= {
+                    parent for parent in path.parents if self._places.outbox in parent.parents
+                }
+        for folder in sorted(folders, key=lambda folder: len(folder.parts), reverse=True):
+            entries = list(folder.iterdir())
+            if all(is_ignored(path) for path in entries):
+                with suppress(OSError):  # a program still has one open, or something new came
+                    for path in entries:
+                        remove(path)
+                    folder.rmdir()
+
+    def _later(self, job: Job, error: AxisError) -> None:
+        job = self._spool.find(Job, job.id) or job  # keep the steps that were recorded meanwhile
+        tries = job.tries + 1
+        reason = told_of(error, self._settings.lang)
+        self._spool.put(
+            replace(job, tries=tries, told=reason if job.state != "refused" else job.told),
+            due=next_try(self._settings, tries),
+        )
+        log.warning("a job is tried again later", extra={"code": error.code, "tries": tries})
+
+
+def unsent(places: Places, spool: Spool) -> tuple[list[Drop], list[Held]]:
+    """Return what lies in ``outbox`` and is not being sent: complete drops, and what is held."""
+    looks, busy = Looks(places.outbox, settle_s=0), _busy(places, spool)
+    looks.look(0, busy=busy)
+    return looks.look(math.inf, busy=busy)
+
+
+def _busy(places: Places, spool: Spool) -> set[Path]:
+    jobs = spool.due(Job, OPEN_JOBS, math.inf)
+    return {places.home / source.path for job in jobs for source in job.sources}
+
+
+def _more(error: AxisError) -> list[str]:
+    if not isinstance(error, ProblemError):
+        return []
+    return [f"{detail.text} → {detail.hint}" for detail in error.problem.errors[1:]]

@@ -1,0 +1,132 @@
+"""The agent's settings: one TOML file in its folder; secrets are given only as file paths."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final, Literal
+
+import msgspec
+
+from adapters.agent.folders import Places
+from axis.errors import AxisError
+from axis.formats import decoding
+from axis.formats.bounded import read_file
+from axis.formats.forms import as_saved, read_bytes, read_form
+from axis.trust.certificates import read_one
+from axis.trust.keys import load_key
+from axis.trust.sign import Signer, signer_of
+from axis.trust.token import open_token_key, signer_of_token
+from axis.trust.values import Weakness
+
+FILE: Final = "agent.toml"
+
+
+class TokenSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A signing key in a PKCS#11 token."""
+
+    module: str  #: path of the token's PKCS#11 library
+    token: str  #: the token's label
+    label: str  #: the key's label
+    pin_file: str  #: file that only its owner may read
+
+
+class VxpSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The VXP API for a local eOffice."""
+
+    listen: str = ""  #: address and port, such as ``127.0.0.1:8041``; empty: it is not served
+    beyond: bool = False  #: accept calls from other machines too; the connection is not encrypted
+    system: str = ""  #: the client's ``systemid``; empty: the office's code
+    secret_file: str = "keys/vxp.secret"  # noqa: S105  a path
+    short_ids: bool = False  #: give docIds of 24 hex digits instead of UUIDs
+    package_bytes: int = 64 * 1024 * 1024  #: the largest package that is accepted
+    free_bytes: int = 256 * 1024 * 1024  #: with less free disk space, nothing is accepted
+    sent_days: int = 30  #: period of getSentEdocList without dates
+    keep_days: int = 30  #: how long confirmed packages can still be fetched
+    ask_s: float = 60.0  #: maximum age of cached recipients' states
+    offices_s: float = 3600.0  #: maximum age of the list of offices
+
+
+class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """All settings of an agent; relative paths start at its folder."""
+
+    url: str  #: of the axis, ``https://…``
+    office: str  #: code of the office, which signs and reports
+    former: tuple[str, ...] = ()  #: its former codes, to which documents may still be addressed
+    groups: tuple[str, ...] = ()  #: address groups that it belongs to
+    token_file: str = "keys/token"  # noqa: S105  a path
+    ca: str = ""  #: PEM file of the authority of the axis's own certificate; empty: the system's
+    certificate: str = "keys/office.pem"  #: the office's certificate
+    key: str = "keys/office.key"  #: its private key (PEM); not used with ``pkcs11``
+    pkcs11: TokenSettings | None = None  #: the key is in a token instead
+    trust: str = "trust"  #: folder of trusted certificate authorities
+    trust_from_axis: bool = True  #: accept authorities and the office's other codes from the axis
+    crl_urls: tuple[str, ...] = ()  #: revocation lists to fetch into it
+    crl_every_s: float = 21600.0  #: how often they are fetched
+    log_key: str = "trust/axis.vkey"  #: file with the line of ``axis ledger key``
+    weak: tuple[Weakness, ...] = ()  #: accepted weaknesses of present systems' signatures
+    arrived: bool = True  #: report 01 (arrived) automatically
+    apart_bytes: int = 16 * 1024 * 1024  #: larger files are sent separately, in pieces
+    settle_s: float = 2.0  #: a file unchanged for this time is complete
+    poll_s: float = 30.0  #: how long one request waits for deliveries
+    verdict_s: float = 60.0  #: how long one request waits for a verdict
+    look_s: float = 1.0  #: how often outbox is scanned
+    track_s: float = 60.0  #: how often the deliveries of sent documents are checked
+    retry_first_s: float = 5.0  #: the first wait after a failure; it doubles
+    retry_most_s: float = 900.0  #: the longest such wait
+    lang: Literal["vi", "en"] = "vi"  #: language of texts for staff
+    vxp: VxpSettings = VxpSettings()
+
+
+def load_agent_settings(folder: Path) -> AgentSettings:
+    """Read the settings of a folder.
+
+    Raises:
+        AxisError: ``agent.settings``: the file is missing or invalid.
+    """
+    path = as_saved(folder / FILE)
+    try:
+        data = read_bytes(path)
+    except OSError as error:
+        reason = error.strerror or "unreadable"
+        raise AxisError("agent.settings", path=str(path), reason=reason) from error
+    return read_form(AgentSettings, data, code="agent.settings", source=str(path))
+
+
+def open_signer(settings: AgentSettings, folder: Path) -> Signer:
+    """Return the office's key, from its file or its token.
+
+    Raises:
+        AxisError: it cannot be used.
+        TokenUnavailableError: the token is not available now.
+    """
+    path = folder / settings.certificate
+    try:
+        data = read_file(path)
+    except OSError as error:
+        reason = error.strerror or "unreadable"
+        raise AxisError("agent.settings", path=str(path), reason=reason) from error
+    certificate = read_one(data, source=str(path))
+    if settings.pkcs11 is None:
+        return signer_of(load_key(folder / settings.key), certificate)
+    token = settings.pkcs11
+    key = open_token_key(
+        Path(token.module),
+        token=token.token,
+        label=token.label,
+        pin_file=folder / token.pin_file,
+        state_folder=Places(folder).state,
+    )
+    return signer_of_token(key, certificate)
+
+
+def read_text(folder: Path, name: str) -> str:
+    """Return the content of a small file that the settings name.
+
+    Raises:
+        AxisError: ``agent.settings``: it cannot be read.
+    """
+    try:
+        return decoding.read_text(folder / name)
+    except (OSError, ValueError) as error:
+        reason = (error.strerror if isinstance(error, OSError) else None) or str(error)
+        raise AxisError("agent.settings", path=str(folder / name), reason=reason) from error

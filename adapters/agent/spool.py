@@ -1,0 +1,287 @@
+"""The agent's database in SQLite: jobs to send, received deliveries, and small values.
+
+Every change is one transaction, on disk when it returns (``synchronous = FULL``). Several processes
+may use it: the running agent and commands.
+"""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from types import TracebackType
+from typing import Any, Final, Literal, Self, TypeVar
+
+import msgspec
+
+from axis.structs import ready
+
+#: ``taken``: saved as received from the local eOffice, still to be signed.
+JobState = Literal["taken", "ready", "accepted", "refused", "done"]
+#: ``offered``: waits for the local eOffice's answer, ``agreed`` or ``declined``; ``stored``: done,
+#: and the bytes are kept for the eOffice.
+DeliveryState = Literal[
+    "known", "kept", "shown", "offered", "agreed", "declined",
+    "confirmed", "stored", "done", "suspect", "refused", "gone",
+]  # fmt: skip
+
+_TABLES: Final = """
+create table if not exists job (
+    id text primary key, state text not null, due real not null, value blob not null
+) strict;
+create index if not exists job_open on job (state, due);
+create table if not exists delivery (
+    id text primary key, state text not null, due real not null, value blob not null
+) strict;
+create index if not exists delivery_open on delivery (state, due);
+create index if not exists delivery_target
+    on delivery (json_extract(cast(value as text), '$.target'));
+create index if not exists job_document
+    on job (json_extract(cast(value as text), '$.document_id'));
+create table if not exists kept (name text primary key, value text not null) strict;
+"""
+
+
+class Source(msgspec.Struct, frozen=True, kw_only=True):
+    """A dropped file; it is removed only while it is unchanged."""
+
+    path: str  #: under the agent's folder
+    sha256: str
+
+
+class StaffNote(msgspec.Struct, frozen=True, kw_only=True):
+    """Why a package was refused."""
+
+    code: str
+    text: str
+    hint: str
+    more: tuple[str, ...] = ()  #: further errors
+
+
+class Job(msgspec.Struct, frozen=True, kw_only=True):
+    """A package to send; its bytes are fixed once and stay the same over every crash."""
+
+    id: str
+    state: JobState = "ready"
+    name: str  #: for people; also the folder's name in ``sent`` or ``rejected``
+    sources: tuple[Source, ...] = ()
+    sha256: str | None = None  #: of the package, in ``.agent/bytes``; None: it could not be made
+    parts: tuple[str, ...] = ()  #: SHA-256 of separate attachments, in ``.agent/bytes``
+    made_at: str = ""
+    document_id: str | None = None
+    package_id: str | None = None
+    told: StaffNote | None = None  #: why it was refused or delayed
+    target: str | None = None  #: name of its result folder
+    report_of: str | None = None  #: for a status: the delivery that it is about
+    tries: int = 0
+    door: Literal["folder", "vxp"] = "folder"  #: how the agent received it
+    came: str | None = None  #: SHA-256 of the unsigned package as received, in ``.agent/bytes``
+    about: Mapping[str, str] = {}  #: for packages by VXP: kind, sender, sign, subject
+    recipients: tuple[dict[str, Any], ...] = ()  #: their states, as last reported by the axis
+    asked_at: float = 0.0  #: when they were reported (seconds since the epoch)
+    shown_states: Mapping[str, int] = {}  #: recipients in each state, as staff last read them
+    notice: str | None = None  #: name of the folder in ``rejected`` that reports failed deliveries
+
+
+class Delivery(msgspec.Struct, frozen=True, kw_only=True):
+    """A received delivery."""
+
+    id: str
+    state: DeliveryState = "known"
+    facts: dict[str, Any] = {}  #: its data from the mailbox
+    target: str | None = None  #: name of its folder in ``inbox`` or ``suspect``
+    about: dict[str, Any] = {}  #: for a document: the data that a status must contain
+    told: StaffNote | None = None
+    tries: int = 0
+    given_at: str | None = None  #: when the local eOffice fetched it
+    declined_why: str | None = None  #: the reason that the local eOffice gave for refusing it
+
+
+#: States of jobs and deliveries whose bytes are still needed.
+OPEN_JOBS: Final = ("taken", "ready", "accepted", "refused")
+_WITH_BYTES: Final = (
+    "known",
+    "kept",
+    "shown",
+    "offered",
+    "agreed",
+    "declined",
+    "confirmed",
+    "stored",
+)
+
+T = TypeVar("T", Job, Delivery)
+_TABLE_OF: Final[dict[type, str]] = {Job: "job", Delivery: "delivery"}
+
+
+class Spool:
+    """One connection; each thread and each process needs its own."""
+
+    def __init__(self, path: Path) -> None:
+        self._connection = sqlite3.connect(path, timeout=30, isolation_level=None)
+        self._connection.execute("pragma journal_mode = wal")
+        self._connection.execute("pragma synchronous = full")
+        self._connection.executescript(_TABLES)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        self._connection.close()
+
+    @contextmanager
+    def together(self) -> Iterator[None]:
+        """Run the block in one transaction."""
+        self._connection.execute("begin immediate")
+        try:
+            yield
+            self._connection.execute("commit")
+        finally:
+            if self._connection.in_transaction:  # on a full disk SQLite has rolled back already
+                self._connection.execute("rollback")
+
+    def put(self, value: Job | Delivery, *, due: float = 0.0) -> None:
+        """Save a job or a delivery; it is due again at ``due``."""
+        table = _TABLE_OF[type(value)]
+        self._connection.execute(
+            f"insert into {table} (id, state, due, value) values (?, ?, ?, ?) "  # noqa: S608
+            "on conflict (id) do update set state = excluded.state, due = excluded.due, "
+            "value = excluded.value",
+            (value.id, value.state, due, msgspec.json.encode(value)),
+        )
+
+    def find(self, kind: type[T], id_: str) -> T | None:
+        """Return a job or a delivery by id, or None."""
+        row = self._connection.execute(
+            f"select value from {_TABLE_OF[kind]} where id = ?",  # noqa: S608  a word of ours
+            (id_,),
+        ).fetchone()
+        return msgspec.json.decode(row[0], type=ready(kind)) if row else None
+
+    def due(self, kind: type[T], states: Sequence[str], now: float) -> list[T]:
+        """Return those in these states that are due, the longest due first."""
+        marks = ", ".join("?" * len(states))
+        rows = self._connection.execute(
+            f"select value from {_TABLE_OF[kind]} "  # noqa: S608  words of ours
+            f"where state in ({marks}) and due <= ? order by due, rowid",
+            (*states, now),
+        )
+        return [msgspec.json.decode(row[0], type=ready(kind)) for row in rows]
+
+    def all(self, kind: type[T]) -> list[T]:
+        """Return all, newest first."""
+        rows = self._connection.execute(
+            f"select value from {_TABLE_OF[kind]} order by rowid desc"  # noqa: S608
+        )
+        return [msgspec.json.decode(row[0], type=ready(kind)) for row in rows]
+
+    def having(
+        self,
+        kind: type[T],
+        field: Literal["target", "document_id", "about.sign", "about.document_id"],
+        value: str,
+    ) -> list[T]:
+        """Return those with a value in a field, newest first."""
+        rows = self._connection.execute(
+            f"select value from {_TABLE_OF[kind]} "  # noqa: S608  words of ours
+            f"where json_extract(cast(value as text), '$.{field}') = ? order by rowid desc",
+            (value,),
+        )
+        return [msgspec.json.decode(row[0], type=ready(kind)) for row in rows]
+
+    def needs(self, sha256: str, *, besides: str | None = None) -> bool:
+        """Return whether an unfinished job or delivery, except ``besides``, needs these bytes."""
+        for table, states in (("job", OPEN_JOBS), ("delivery", _WITH_BYTES)):
+            marks = ", ".join("?" * len(states))
+            found = self._connection.execute(
+                f"select 1 from {table} where state in ({marks}) "  # noqa: S608  words of ours
+                "and id <> ? and instr(value, ?) limit 1",
+                (*states, besides or "", sha256.encode()),
+            ).fetchone()
+            if found is not None:
+                return True
+        return False
+
+    def newest(
+        self, kind: type[T], *, before: int | None = None, limit: int = 200
+    ) -> tuple[list[T], int | None]:
+        """Return a page, newest first, and the start of the next page."""
+        rows = self._connection.execute(
+            f"select rowid, value from {_TABLE_OF[kind]} "  # noqa: S608  a word of ours
+            "where rowid < ? order by rowid desc limit ?",
+            (2**62 if before is None else before, limit),
+        ).fetchall()
+        found = [msgspec.json.decode(value, type=ready(kind)) for _, value in rows]
+        return found, rows[-1][0] if len(rows) == limit else None
+
+    def between(self, kind: type[T], first: str, last: str) -> list[T]:
+        """Return those with an id in a range, both ends included; meant for few results."""
+        rows = self._connection.execute(
+            f"select value from {_TABLE_OF[kind]} where id between ? and ? limit 3",  # noqa: S608
+            (first, last),
+        )
+        return [msgspec.json.decode(row[0], type=ready(kind)) for row in rows]
+
+    def count(self, kind: type[T]) -> dict[str, int]:
+        """Return the number in each state."""
+        rows = self._connection.execute(
+            f"select state, count(*) from {_TABLE_OF[kind]} group by state"  # noqa: S608
+        )
+        return dict(rows.fetchall())
+
+    def check(self) -> str:
+        """Return ``ok``, or the errors that SQLite finds in the file."""
+        return str(self._connection.execute("pragma quick_check").fetchone()[0])
+
+    def word(self, name: str) -> str | None:
+        """Return a small value by name, or None."""
+        row = self._connection.execute("select value from kept where name = ?", (name,)).fetchone()
+        return None if row is None else str(row[0])
+
+    def find_office_name(self, code: str) -> str | None:
+        """Return the name of an office as the axis last reported it, or None."""
+        return self.word(f"name {code}")
+
+    def keep_office_name(self, code: str, name: str) -> None:
+        """Save the name of an office."""
+        self.keep_word(f"name {code}", name)
+
+    def keep_word(self, name: str, value: str | None) -> None:
+        """Save a small value, or delete it if it is None."""
+        if value is None:
+            self._connection.execute("delete from kept where name = ?", (name,))
+        else:
+            self._connection.execute(
+                "insert into kept (name, value) values (?, ?) "
+                "on conflict (name) do update set value = excluded.value",
+                (name, value),
+            )
+
+
+class SpoolMemory:
+    """Storage of the client (:class:`adapters.client.state.Memory`) in the spool."""
+
+    def __init__(self, spool: Spool) -> None:
+        self._spool = spool
+
+    def checkpoint(self, origin: str) -> str | None:
+        """Return the last verified checkpoint of a log, or None."""
+        return self._spool.word(f"log {origin}")
+
+    def keep_checkpoint(self, origin: str, note: str) -> None:
+        """Save a checkpoint; durable on return."""
+        self._spool.keep_word(f"log {origin}", note)
+
+    def upload(self, sha256: str) -> str | None:
+        """Return the path of an unfinished upload, or None."""
+        return self._spool.word(f"upload {sha256}")
+
+    def keep_upload(self, sha256: str, path: str | None) -> None:
+        """Save the path of an upload, or delete it if ``path`` is None."""
+        self._spool.keep_word(f"upload {sha256}", path)

@@ -1,0 +1,358 @@
+"""Writes the text files for staff next to documents that were sent, refused or received."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final
+
+from adapters.agent.spool import Job, StaffNote
+from adapters.client.redirection import Instead
+from adapters.client.values import Recipient, Submission
+from axis.delivery.causes import CAUSES
+from axis.delivery.states import OPEN, State
+from axis.envelope.values import (
+    PRIORITIES,
+    Business,
+    BusinessType,
+    DocumentEnvelope,
+    Envelope,
+    Message,
+    StatusEnvelope,
+)
+from axis.errors import Lang, in_vietnam
+from axis.formats.sanitizing import one_line
+from axis.ledger.events import ADDED, HOLDER
+from axis.trust.values import VerifiedSignature
+
+_WORDS: Final[Mapping[Lang, Mapping[str, str]]] = {
+    "vi": {
+        "sent": "Trục đã tiếp nhận văn bản.",
+        "refused": "Văn bản KHÔNG được gửi.",
+        "undelivered": "Trục đã tiếp nhận nhưng KHÔNG giao được cho các nơi nhận dưới đây.",
+        "unreported": "Trạng thái này KHÔNG được gửi.",
+        "waiting": "Văn bản CHƯA được gửi. Tệp này tự mất đi khi văn bản đã gửi.",
+        "suspect": "KHÔNG sử dụng văn bản này: không chứng minh được nguồn gốc hoặc nơi nhận.",
+        "reason": "Lý do",
+        "next": "Cách xử lý",
+        "more": "Các lỗi khác",
+        "code": "Mã lỗi",
+        "package": "Mã gói tin",
+        "at": "Thời điểm",
+        "sha256": "SHA-256",
+        "to": "Nơi nhận",
+        "from": "Nơi gửi",
+        "sign": "Số, ký hiệu",
+        "date": "Ngày ban hành",
+        "subject": "Trích yếu",
+        "due": "Hạn xử lý",
+        "priority": "Độ khẩn",
+        "files": "Tệp đính kèm",
+        "signed": "Chứng thư ký số",
+        "weak": "Chữ ký yếu hoặc không có chữ ký",
+        "note": "LƯU Ý",
+        "delivery": "Mã giao nhận",
+        "status": "Trạng thái",
+        "said": "Nội dung",
+        "receipt": "Biên nhận: các tệp .tlog-proof; kiểm tra bằng lệnh: axis receipt verify",
+        "report": "Báo trạng thái: tạo tệp tên 03.txt (mã trạng thái) trong thư mục này",
+    },
+    "en": {
+        "sent": "The axis has accepted the document.",
+        "refused": "The document was NOT sent.",
+        "undelivered": "The axis accepted this, but did NOT deliver it to the recipients below.",
+        "unreported": "This status was NOT sent.",
+        "waiting": "The document is NOT sent yet. This file disappears when it is.",
+        "suspect": "Do NOT use this document: its origin or its addressee is not proved.",
+        "reason": "Reason",
+        "next": "Next step",
+        "more": "What else is wrong",
+        "code": "Code",
+        "package": "Package",
+        "at": "Time",
+        "sha256": "SHA-256",
+        "to": "To",
+        "from": "From",
+        "sign": "Number and notation",
+        "date": "Date",
+        "subject": "Subject",
+        "due": "Due",
+        "priority": "Priority",
+        "files": "Attachments",
+        "signed": "Signing certificate",
+        "weak": "Weak or absent signature",
+        "note": "NOTE",
+        "delivery": "Delivery",
+        "status": "Status",
+        "said": "Text",
+        "receipt": "Receipts: the files .tlog-proof; verify them with: axis receipt verify",
+        "report": "To report a status: make a file 03.txt (the status code) in this folder",
+    },
+}
+
+#: A form for staff to fill in; the lines with # are no part of it.
+_QUESTIONS: Final[Mapping[Lang, str]] = {
+    "vi": """\
+# CHƯA GỬI: {reason}.
+# Điền vào giữa các dấu "" ở cả 5 dòng dưới đây rồi lưu (Ctrl+S): văn bản sẽ được gửi.
+
+# Mã cơ quan nhận, ví dụ ["H41.12"]; nhiều nơi nhận: ["H41.12", "H41.13"]
+# (mã đứng sau tên ở dòng "Nơi gửi" trong thong-tin.txt của văn bản đến, hoặc hỏi cán bộ CNTT)
+recipients = [""]
+# Số và ký hiệu, ví dụ "15" và "BC-UBND"
+number = ""
+notation = ""
+# Trích yếu
+subject = ""
+# Họ tên người ký
+signer = ""
+""",
+    "en": """\
+# NOT SENT YET: {reason}.
+# Write between the "" in all 5 lines below and save (Ctrl+S): the document will be sent.
+
+# Codes of the receiving offices, such as ["H41.12"] or ["H41.12", "H41.13"]
+# (the code is in the line "From" of thong-tin.txt beside a document that came from there)
+recipients = [""]
+# Number and notation, such as "15" and "BC-UBND"
+number = ""
+notation = ""
+# What it is about
+subject = ""
+# Full name of the signer
+signer = ""
+""",
+}
+
+#: What a package does to an earlier document.
+_CHANGES: Final = {
+    BusinessType.RECALL: ("takes back", "thu hồi"),
+    BusinessType.UPDATE: ("changes", "cập nhật"),
+    BusinessType.REPLACE: ("replaces", "thay thế"),
+}
+
+#: The status codes of QCVN 102 in words.
+STATUSES: Final[Mapping[str, tuple[str, str]]] = {
+    "01": ("đã đến", "arrived"),
+    "02": ("từ chối tiếp nhận", "refused"),
+    "03": ("đã tiếp nhận, vào sổ", "registered"),
+    "04": ("đã phân công xử lý", "assigned"),
+    "05": ("đang xử lý", "in work"),
+    "06": ("đã hoàn thành", "completed"),
+    "13": ("yêu cầu lấy lại", "recall requested"),
+    "15": ("đồng ý cập nhật, lấy lại", "change agreed"),
+    "16": ("từ chối cập nhật, lấy lại", "change refused"),
+}
+
+
+def accepted(
+    job: Job,
+    sent: Submission,
+    names: Mapping[str, str],
+    lang: Lang,
+    *,
+    problem: StaffNote | None = None,
+) -> bytes:
+    """Return the text for a document that the axis accepted.
+
+    Args:
+        job: the document's job.
+        sent: its current state at the axis.
+        names: the names of offices, by code.
+        lang: the language of the text.
+        problem: why some recipients do not have it.
+    """
+    lines = [
+        ("note", problem.text if problem else None),
+        ("next", problem.hint if problem else None),
+        ("sign", sent.sign),
+        ("package", str(sent.package_id)),
+        ("sha256", job.sha256),
+        ("at", str(in_vietnam(str(sent.decided_at), lang)) if sent.decided_at else None),
+        ("to", list_recipients(sent.recipients, names, lang)),
+    ]
+    return _text("sent", lines, lang, end="receipt")
+
+
+def refused(told: StaffNote, lang: Lang, *, head: str = "refused") -> bytes:
+    """Return the text with the reason why a document was not sent or must not be used."""
+    lines: list[tuple[str, str | None]] = [
+        ("reason", told.text),
+        ("next", told.hint),
+        ("code", told.code),
+    ]
+    lines += [("more", text) for text in told.more]
+    return _text(head, lines, lang)
+
+
+def question(told: StaffNote, lang: Lang) -> bytes:
+    """Return the form that asks for what is missing."""
+    text = _QUESTIONS[lang].format(reason=one_line(told.text))
+    return f"\ufeff{text}".replace("\n", "\r\n").encode()
+
+
+def came(
+    envelope: Envelope,
+    facts: Mapping[str, Any],
+    signature: VerifiedSignature,
+    files: Sequence[str],
+    lang: Lang,
+    instead: Instead | None = None,
+) -> bytes:
+    """Return the text for a received document; ``instead``: it was addressed to another office."""
+    lines: list[tuple[str, str | None]] = [("from", _sender(envelope))]
+    end = None
+    if isinstance(envelope, DocumentEnvelope):
+        date, due = envelope.promulgation_info.promulgation_date, envelope.due_date
+        lines += [
+            ("sign", envelope.code.sign),
+            ("date", date.raw if date else None),
+            ("subject", envelope.subject),
+            ("due", due.raw if due else None),
+            ("priority", _priority(envelope.priority, lang)),
+            ("to", ", ".join(f"{r.organ_name or r.organ_id}" for r in envelope.recipients)),
+            *(("files", name) for name in files),
+        ]
+        if envelope.business and envelope.business.doc_type is not BusinessType.NEW:
+            lines.insert(0, ("note", _change(envelope.business, lang)))
+        end = "report"
+    elif isinstance(envelope, Message):
+        lines += [
+            ("sign", envelope.sign),
+            ("subject", envelope.title),
+            (
+                "due",
+                str(in_vietnam(envelope.due_at.isoformat(), lang)) if envelope.due_at else None,
+            ),
+            ("priority", _priority(envelope.priority, lang)),
+            ("to", ", ".join(envelope.addresses)),
+            *(("files", name) for name in files),
+        ]
+    else:
+        lines += [
+            ("status", status_text(envelope.status_code, lang)),
+            ("sign", envelope.response_for.code),
+            ("said", envelope.description),
+        ]
+    lines += [
+        ("delivery", str(facts.get("delivery_id"))),
+        ("signed", signature.certificate_sha256.hex()[:12] or None),
+        ("weak", str(signature.weak) if signature.weak else None),
+    ]
+    if instead is not None:
+        lines.insert(0, ("note", _instead(instead, lang)))
+    return _text(None, lines, lang, end=end)
+
+
+def _change(business: Business, lang: Lang) -> str:
+    """Return what the sender asks for about an earlier document, and how to answer."""
+    named = business.document_id, *(each.document_id for each in business.replacements)
+    documents = ", ".join(str(each) for each in named if each) or "–"
+    vi = lang == "vi"
+    what = _CHANGES[business.doc_type][vi]
+    return (
+        f"bên gửi {what} văn bản {documents}; lý do: {business.reason or '–'}; "
+        "để trả lời, tạo tệp 15.txt (đồng ý) hoặc 16.txt (từ chối) trong thư mục này"
+        if vi
+        else f"the sender {what} the document {documents}; reason: {business.reason or '–'}; "
+        "to answer, make a file 15.txt (agreed) or 16.txt (refused) in this folder"
+    )
+
+
+def _priority(priority: int, lang: Lang) -> str | None:
+    """Return the priority as it is printed on documents; None for an ordinary one."""
+    words = dict(enumerate(PRIORITIES)).get(priority, (str(priority),) * 2)
+    return words[lang == "vi"] if priority else None
+
+
+def _instead(instead: Instead, lang: Lang) -> str:
+    vi = lang == "vi"
+    if instead.receiver == ADDED and not instead.is_redirected:
+        return (
+            f"bên gửi đã bổ sung nơi nhận {instead.written} bằng một bản cập nhật; "
+            f"việc này có ghi trong sổ của trục lúc {instead.at}"
+            if vi
+            else f"the sender added {instead.written} by an update; "
+            f"the axis's ledger has it at {instead.at}"
+        )
+    if instead.receiver == HOLDER and not instead.is_redirected:
+        return (
+            f"gói tin này liên quan đến một văn bản mà {instead.written} đã nhận; "
+            f"việc này có ghi trong sổ của trục lúc {instead.at}"
+            if vi
+            else f"it is about a document that {instead.written} has received; "
+            f"the axis's ledger has it at {instead.at}"
+        )
+    if not instead.is_redirected:
+        return (
+            f"bên gửi ghi nơi nhận là {instead.written}, nay do {instead.served} tiếp nhận thay "
+            f"theo danh mục đơn vị của trục; việc này có ghi trong sổ của trục lúc {instead.at}"
+            if vi
+            else f"the sender wrote to {instead.written}, for which {instead.served} is served by "
+            f"the axis's list of offices; the axis's ledger has it at {instead.at}"
+        )
+    why = f"; {'lý do' if vi else 'reason'}: {instead.why}" if instead.why else ""
+    return (
+        f"bên gửi ghi nơi nhận là {instead.written}; đơn vị vận hành trục đã chuyển văn bản này "
+        f"tới {instead.served} lúc {instead.at}{why}; việc này có ghi trong sổ của trục"
+        if vi
+        else f"the sender wrote to {instead.written}; the axis operator gave it to "
+        f"{instead.served} at {instead.at}{why}; the axis's ledger has it"
+    )
+
+
+def status_text(code: str, lang: Lang) -> str:
+    """Return a status code in words."""
+    vi, en = STATUSES.get(code, ("", ""))
+    return f"{code} {vi if lang == 'vi' else en}".strip()
+
+
+def status_line(envelope: StatusEnvelope, lang: Lang) -> bytes:
+    """Return the text for a status about a document that we sent."""
+    lines = [
+        ("status", status_text(envelope.status_code, lang)),
+        ("from", _sender(envelope)),
+        ("at", envelope.timestamp.raw),
+        ("said", envelope.description),
+    ]
+    return _text(None, lines, lang)
+
+
+def list_recipients(recipients: Iterable[Recipient], names: Mapping[str, str], lang: Lang) -> str:
+    """Return recipients on one line, each with its state and the cause of a delay or failure."""
+    return ", ".join(_recipient(recipient, names, lang) for recipient in recipients)
+
+
+def _recipient(recipient: Recipient, names: Mapping[str, str], lang: Lang) -> str:
+    from axis.services.search.trace.summary import STATES
+
+    words = STATES[State(recipient.state)] if recipient.state in set(State) else None
+    state = words[lang == "vi"] if words else recipient.state  # of a newer axis
+    cause = CAUSES.get(recipient.held_reason or "")
+    details = [cause.of(lang) if cause else None, recipient.why]
+    if any(details) and recipient.state not in OPEN | {State.CONFIRMED}:
+        state += f" ({': '.join(filter(None, details))})"
+    return f"{_office(recipient.address, names.get(recipient.address))}: {state}"
+
+
+def _sender(envelope: Envelope) -> str:
+    return _office(envelope.sender.organ_id, envelope.sender.organ_name)
+
+
+def _office(code: str, name: str | None) -> str:
+    return f"{name} ({code})" if name and name != code else str(code)
+
+
+def _text(
+    head: str | None,
+    lines: Iterable[tuple[str, str | None]],
+    lang: Lang,
+    *,
+    end: str | None = None,
+) -> bytes:
+    words = _WORDS[lang]
+    parts = [words[head]] if head else []
+    parts += [f"{words[key]}: {one_line(value)}" for key, value in lines if value]
+    if end:
+        parts.append(words[end])
+    # Notepad needs the byte order mark and CRLF.
+    return ("\ufeff" + "\r\n".join(parts) + "\r\n").encode()

@@ -1,0 +1,209 @@
+"""Tracks the deliveries of sent documents, and tells staff when one fails after it was accepted.
+
+``ket-qua.txt`` in the document's folder in ``sent`` shows the current state of every recipient.
+Nobody opens that folder again without a reason, so a failed delivery also gets a notice in
+``rejected``.
+"""
+
+from __future__ import annotations
+
+import logging
+import math
+import sys
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from datetime import datetime, timedelta
+from pathlib import Path
+from typing import Final
+from uuid import UUID
+
+from msgspec.structs import replace
+
+from adapters.agent import staff_notes
+from adapters.agent.compose import told_of
+from adapters.agent.file_names import safe_name
+from adapters.agent.folders import Places, free_name, keep, remove
+from adapters.agent.settings import AgentSettings
+from adapters.agent.spool import Delivery, Job, Spool, StaffNote
+from adapters.client import Client
+from adapters.client.errors import ProblemError
+from adapters.client.values import Submission
+from axis.delivery.states import FINAL, State
+from axis.envelope.values import StatusCode
+from axis.errors import AxisError
+
+log = logging.getLogger(__name__)
+
+RESULT: Final = "ket-qua.txt"
+_REASON: Final = "ly-do.txt"
+_FAILED: Final = frozenset({State.REFUSED, State.EXPIRED, State.UNDELIVERABLE})
+_BLOCKED: Final = frozenset({State.HELD, State.PARKED})
+#: Recipients of a document that are shown with their names; the axis is asked for each.
+_NAMED: Final = 50
+#: Maximum number of packages that one check asks about.
+_ASKED: Final = 100
+#: A failed delivery can still be confirmed or reopened, so it is checked at this interval (s).
+_RECHECK_S: Final = 3600.0
+#: Age of a document after which only its pending deliveries are tracked.
+_MAXIMUM_AGE: Final = timedelta(days=30)
+
+
+def fetch_office_names(client: Client, spool: Spool, codes: Sequence[str]) -> Mapping[str, str]:
+    """Return the current names of the first offices by code, and save them in the spool."""
+    names = {}
+    for code in codes[:_NAMED]:
+        with suppress(ProblemError):
+            name = (client.office(code).get("office") or {}).get("name")
+            if name:
+                names[code] = str(name)
+                if name != spool.find_office_name(code):
+                    spool.keep_office_name(code, name)
+    return names
+
+
+def list_undelivered(places: Places, spool: Spool) -> list[Job]:
+    """Return the sent jobs with a blocked delivery, or with a failure notice in ``rejected``."""
+    # Jobs that are no longer tracked are due at infinity.
+    return [
+        job
+        for job in spool.due(Job, ("done",), sys.float_info.max)
+        if job.package_id is not None
+        and job.told is not None
+        and (job.notice is None or (places.rejected / job.notice).exists())
+    ]
+
+
+class DeliveryTracker:
+    """Asks the axis about the deliveries of sent packages; runs in one thread."""
+
+    def __init__(
+        self, settings: AgentSettings, places: Places, spool: Spool, client: Client
+    ) -> None:
+        self._settings = settings
+        self._places = places
+        self._spool = spool
+        self._client = client
+
+    def refresh_office_name(self) -> None:
+        """Save the name of our office, which is written into packages without asking the axis."""
+        fetch_office_names(self._client, self._spool, [self._settings.office])
+
+    def check(self, now: datetime) -> int:
+        """Update the notes of packages whose deliveries have changed, and return their number.
+
+        The job is saved after its notes, so after a crash they are written again.
+
+        Raises:
+            AxisError: the axis does not answer.
+        """
+        jobs = self._select_jobs(now)
+        if not jobs:
+            return 0
+        pending = {
+            str(sent.package_id): sent.recipient_states
+            for sent in self._client.sent(open_only=True)
+        }
+        changed = [job for job in jobs if pending.get(str(job.package_id)) != job.shown_states]
+        for job in changed[-_ASKED:]:  # the newest first, if there is a backlog
+            try:
+                self._update(job, now)
+            except OSError as error:  # a program may have a note open; continue with the others
+                log.warning("a note cannot be written now", extra={"why": error.strerror})
+        return len(changed[-_ASKED:])
+
+    def _select_jobs(self, now: datetime) -> list[Job]:
+        """Return the jobs to check, and stop tracking the others."""
+        jobs = []
+        with self._spool.together():
+            for job in self._spool.due(Job, ("done",), now.timestamp()):
+                is_automatic = job.name == StatusCode.ARRIVED and job.report_of and not job.sources
+                is_recent = now - datetime.fromisoformat(job.made_at) < _MAXIMUM_AGE
+                is_tracked = is_recent or not FINAL.issuperset(job.shown_states)
+                if job.package_id is not None and is_tracked and not is_automatic:
+                    jobs.append(job)
+                else:
+                    self._spool.put(job, due=math.inf)
+        return jobs
+
+    def _update(self, job: Job, now: datetime) -> None:
+        try:
+            sent = self._client.verdict(UUID(job.package_id), job.sha256)
+        except ProblemError as error:
+            if error.code != "package.unknown":
+                raise
+            self._save(job, due=math.inf)  # the office has enrolled as another system since
+            return
+        states = sent.recipient_states
+        if states != job.shown_states:
+            job = self._show(job, sent)
+        if not FINAL.issuperset(states):
+            self._save(job, due=0.0)
+        elif _FAILED.isdisjoint(states):
+            self._save(job, due=math.inf)
+        else:
+            self._save(job, due=now.timestamp() + _RECHECK_S)
+
+    def _show(self, job: Job, sent: Submission) -> Job:
+        """Write the notes about the current states, and return the job that records them."""
+        lang = self._settings.lang
+        failed = [each for each in sent.recipients if each.state in _FAILED]
+        blocked = [each for each in sent.recipients if each.state in _BLOCKED]
+        names = self._find_names([each.address for each in (*failed, *blocked, *sent.recipients)])
+        told = None
+        if failed or blocked:
+            error = AxisError(
+                "agent.not-delivered" if failed else "agent.delivery-blocked",
+                sign=sent.sign or job.name,
+                recipients=staff_notes.list_recipients(failed or blocked, names, lang),
+            )
+            told = told_of(error, lang)
+        if not failed:
+            job = self._withdraw_notice(job)
+        elif told is not None and (told != job.told or job.notice is None):
+            job = self._write_notice(job, told)
+        folder = self._places.sent / job.target if job.target else None
+        if folder is not None and folder.is_dir():  # otherwise staff have moved it
+            keep(folder / RESULT, staff_notes.accepted(job, sent, names, lang, problem=told))
+        return replace(job, told=told, shown_states=sent.recipient_states)
+
+    def _find_names(self, codes: Sequence[str]) -> Mapping[str, str]:
+        known = {code: self._spool.find_office_name(code) for code in codes[:_NAMED]}
+        missing = [code for code, name in known.items() if name is None]
+        fetched = fetch_office_names(self._client, self._spool, missing)
+        return {code: name or fetched.get(code, "") for code, name in known.items()}
+
+    def _write_notice(self, job: Job, told: StaffNote) -> Job:
+        if job.notice is None:
+            # Record the name first, so that after a crash the folder is not created twice.
+            job = replace(job, notice=free_name(self._places.rejected, self._name_notice(job)))
+            self._save(job, due=0.0)
+        folder = self._places.rejected / str(job.notice)
+        folder.mkdir(exist_ok=True)
+        keep(folder / _REASON, staff_notes.refused(told, self._settings.lang, head="undelivered"))
+        return job
+
+    def _name_notice(self, job: Job) -> str:
+        name = job.target or job.name
+        if job.report_of is not None:
+            delivery = self._spool.find(Delivery, job.report_of)
+            name = f"{delivery.target if delivery else ''} trang-thai {job.name}"
+        name = safe_name(name, otherwise="van-ban", most=self._places.most_letters)
+        return f"{name} - khong giao duoc"
+
+    def _withdraw_notice(self, job: Job) -> Job:
+        if job.notice is not None:
+            _remove_notice(self._places.rejected / job.notice)
+        return replace(job, notice=None)
+
+    def _save(self, job: Job, *, due: float) -> None:
+        with self._spool.together():  # the VXP API saves other fields of the same job
+            current = self._spool.find(Job, job.id) or job
+            tracked = {"told": job.told, "shown_states": job.shown_states, "notice": job.notice}
+            self._spool.put(replace(current, **tracked), due=due)
+
+
+def _remove_notice(folder: Path) -> None:
+    """Remove a notice, but no file that staff have put beside it."""
+    with suppress(OSError):
+        remove(folder / _REASON)
+        folder.rmdir()

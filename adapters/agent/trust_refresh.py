@@ -1,0 +1,230 @@
+"""Keep the agent's trust folder and its office's codes up to date with the axis.
+
+The axis signs its trust statement with the key of its ledger, which the agent has from enrollment.
+The agent asks for it periodically, and whenever it lacks something to verify a package. It writes
+and removes only files whose names start with ``axis-``; files that people installed stay.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import logging
+import secrets
+import threading
+import time
+from collections.abc import Collection
+from contextlib import suppress
+from datetime import datetime
+from pathlib import Path
+from typing import Final
+
+from cryptography import x509
+
+from adapters.agent.folders import Places, keep, remove
+from adapters.agent.settings import AgentSettings, read_text
+from adapters.client import Client, Delivery
+from adapters.client.errors import NotOursError
+from adapters.client.exchange import Flow, Request
+from adapters.client.ledger import LogKey
+from adapters.client.trust import Trust
+from axis.envelope.values import Envelope
+from axis.errors import AxisError
+from axis.trust.certificates import load_certificate
+from axis.trust.material import read_crl
+from axis.trust.ocsp import read_answers
+from axis.trust.statement import SignedStatement, TrustStatement, verify_statement
+from axis.trust.values import VerifiedSignature
+
+log = logging.getLogger(__name__)
+
+_PREFIX: Final = "axis-"
+_PATIENCE_S: Final = 2.0
+_KEEP_RESPONSES_S: Final = 86_400  #: older responses are removed, and fetched again if needed
+#: Errors that newer trust material may resolve.
+_CURABLE: Final = frozenset(
+    {"certificate.no-anchors", "certificate.no-path", "certificate.revocation-unknown"}
+)
+_WRITING: Final = threading.Lock()  #: one thread at a time updates the folder
+
+
+class RefreshingTrust(Trust):
+    """An office's trust settings, which ask the axis before they refuse a signer or an address."""
+
+    def __init__(self, settings: AgentSettings, places: Places) -> None:
+        """Read the trust folder and the codes that the axis has stated.
+
+        Raises:
+            AxisError: ``certificate.unreadable``: a file in a flat trust folder cannot be read.
+        """
+        self._settings = settings
+        self._places = places
+        self._read_folder()
+
+    def demand_addressed(self, envelope: Envelope, delivery: Delivery) -> None:
+        """Check the address; an unknown one may be a code that the office has newly been given."""
+        with suppress(NotOursError):
+            super().demand_addressed(envelope, delivery)
+            return
+        # Without the statement, the ledger may still prove that the delivery was redirected to us.
+        with suppress(AxisError):
+            refresh_trust(self._settings, self._places, None)
+        self._offices = self._collect_codes()
+        super().demand_addressed(envelope, delivery)
+
+    def _judge(
+        self, envelope: Envelope, signature: VerifiedSignature, at: datetime
+    ) -> VerifiedSignature:
+        try:
+            return super()._judge(envelope, signature, at)
+        except AxisError as error:
+            if error.code not in _CURABLE:
+                raise
+        refresh_trust(self._settings, self._places, signature.certificate_sha256)
+        if not self._is_watched:
+            self._read_folder()
+        return super()._judge(envelope, signature, at)
+
+    def _collect_codes(self) -> frozenset[str]:
+        settings = self._settings
+        return frozenset({settings.office, *settings.former, *_read_codes(settings, self._places)})
+
+    def _read_folder(self) -> None:
+        settings, folder = self._settings, self._places.home / self._settings.trust
+        self._is_watched = (folder / "anchors").is_dir()  # then Trust notices new files itself
+        super().__init__(
+            anchors=folder,
+            offices=self._collect_codes(),
+            groups=settings.groups,
+            weak=settings.weak,
+        )
+
+
+def refresh_own_trust(settings: AgentSettings, places: Places) -> None:
+    """Refresh the trust folder with the responses for the office's own certificate, and prune it.
+
+    Raises:
+        AxisError: as for :func:`refresh_trust`, or the office's certificate cannot be read.
+    """
+    refresh_trust(settings, places, load_certificate(places.home / settings.certificate).sha256)
+    with _WRITING, suppress(OSError):
+        for path in _find_folder(settings, places, "crls").glob(f"{_PREFIX}*.ors"):
+            if time.time() - path.stat().st_mtime > _KEEP_RESPONSES_S:
+                remove(path)
+
+
+def refresh_trust(
+    settings: AgentSettings, places: Places, certificate_sha256: bytes | None
+) -> None:
+    """Save the trust statement of the axis, with the OCSP responses for one certificate.
+
+    An axis of an earlier release has no statement; then nothing changes.
+
+    Raises:
+        AxisError: ``agent.trust-not-refreshed`` (fault OUTAGE), so that a delivery is retried.
+    """
+    home = places.home
+    try:
+        key = LogKey(read_text(home, settings.log_key))
+        token = read_text(home, settings.token_file)
+        ca = home / settings.ca if settings.ca else None
+        with _WRITING, Client(settings.url, token=token, patience_s=_PATIENCE_S, ca=ca) as client:
+            statement = client.run(_fetch_statement(key, settings.office, certificate_sha256))
+            if statement is None:
+                return
+            if settings.trust_from_axis:
+                _save_authorities(statement, settings, places)
+            _save_revocation_data(statement, _find_folder(settings, places, "crls"), client)
+    except AxisError as error:
+        raise AxisError("agent.trust-not-refreshed", **error.describe_cause()) from error
+    except (OSError, ValueError, x509.InvalidVersion) as error:
+        raise AxisError(
+            "agent.trust-not-refreshed", cause_en=str(error), cause_vi=str(error)
+        ) from error
+
+
+def _fetch_statement(
+    key: LogKey, office: str, certificate_sha256: bytes | None
+) -> Flow[TrustStatement | None]:
+    nonce = secrets.token_hex(16)
+    query = {"nonce": nonce, "office": office}
+    if certificate_sha256:
+        query["certificate"] = certificate_sha256.hex()
+    answer = yield Request(method="GET", path="/v1/trust", query=query, expected=frozenset({404}))
+    if answer.status == 404:
+        return None
+    return verify_statement(answer.read(SignedStatement), key.undated, nonce=nonce, office=office)
+
+
+def _fetch_crl(digest: str) -> Flow[bytes]:
+    answer = yield Request(method="GET", path=f"/v1/trust/crls/{digest}")
+    got = hashlib.sha256(answer.content).hexdigest()
+    if got != digest:
+        raise AxisError("client.digest-mismatch", expected=digest, got=got)
+    read_crl(answer.content, source=answer.call)
+    return answer.content
+
+
+def _save_authorities(statement: TrustStatement, settings: AgentSettings, places: Places) -> None:
+    """Save the codes and the authorities; new files are written before old ones are removed."""
+    _write_changed(places.state / "codes", "\n".join([statement.office, *statement.codes]).encode())
+    if not statement.anchors:
+        return  # this machine of the axis has no trust folder, which withdraws nothing
+    for kind, certificates in (
+        ("anchors", statement.anchors),
+        ("intermediates", statement.intermediates),
+    ):
+        folder, prefix = _find_folder(settings, places, kind), f"{_PREFIX}{kind}-"
+        wanted = {f"{prefix}{hashlib.sha256(der).hexdigest()}.cer": der for der in certificates}
+        for name, der in wanted.items():
+            x509.load_der_x509_certificate(der)  # an unreadable file would stop all receiving
+            if _write_changed(folder / name, der):
+                log.info("an authority was received from the axis", extra={"file": name})
+        _remove_others(folder, f"{prefix}*.cer", wanted)
+
+
+def _save_revocation_data(statement: TrustStatement, folder: Path, client: Client) -> None:
+    """Save the responses and the missing CRLs; one failing download does not stop the others."""
+    for digest, der in statement.responses.items():
+        read_answers(der, source="the trust statement")
+        _write_changed(folder / f"{_PREFIX}{bytes.fromhex(digest).hex()}.ors", der)
+    wanted = {f"{_PREFIX}{bytes.fromhex(digest).hex()}.crl": digest for digest in statement.crls}
+    is_complete = True
+    for name, digest in wanted.items():
+        try:
+            if not (folder / name).exists():
+                _write_changed(folder / name, client.run(_fetch_crl(digest)))
+        except AxisError as error:
+            log.warning("a revocation list was not fetched", extra={"code": error.code})
+            is_complete = False
+    if is_complete:
+        _remove_others(folder, f"{_PREFIX}*.crl", wanted)
+
+
+def _read_codes(settings: AgentSettings, places: Places) -> list[str]:
+    """Return the codes that the axis has stated for the office in the settings."""
+    with suppress(OSError, ValueError):
+        office, *codes = (places.state / "codes").read_text(encoding="utf-8").split("\n")
+        if settings.trust_from_axis and office == settings.office:
+            return codes
+    return []
+
+
+def _find_folder(settings: AgentSettings, places: Places, kind: str) -> Path:
+    """Return the folder for one kind of file; a flat trust folder has no subfolders."""
+    folder = places.home / settings.trust
+    return folder / kind if (folder / "anchors").is_dir() else folder
+
+
+def _write_changed(path: Path, data: bytes) -> bool:
+    """Write a file unless it has this content; return whether it was written."""
+    if path.exists() and path.read_bytes() == data:
+        return False
+    path.parent.mkdir(parents=True, exist_ok=True)
+    keep(path, data)
+    return True
+
+
+def _remove_others(folder: Path, pattern: str, wanted: Collection[str]) -> None:
+    for path in folder.glob(pattern):
+        if path.name not in wanted:
+            remove(path)

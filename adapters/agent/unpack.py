@@ -1,0 +1,96 @@
+"""Extracts the attachments of a verified package under safe file names."""
+
+from __future__ import annotations
+
+import io
+import shutil
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import IO
+
+from lxml import etree
+
+from adapters.agent.file_names import MOST_LETTERS, safe_name
+from adapters.agent.folders import Content
+from axis.envelope.base64 import decode_pieces
+from axis.envelope.errors import EnvelopeError
+from axis.envelope.executables import HEAD_BYTES
+from axis.envelope.tree import EDXML, parse_tree
+from axis.envelope.unzip import DEFAULT, ZipLimits, is_wrapped, unwrap
+from axis.envelope.values import DocumentEnvelope, Message
+
+
+def unpack(
+    body: bytes,
+    envelope: DocumentEnvelope | Message,
+    parts: Mapping[str, Path],
+    *,
+    taken: Collection[str] = (),
+    limits: ZipLimits = DEFAULT,
+    most: int = MOST_LETTERS,
+) -> dict[str, Content]:
+    """Return the attachments by safe file name, in the order of the manifest.
+
+    Args:
+        body: the package's bytes.
+        envelope: its parsed content.
+        parts: files of separate attachments, by ContentId.
+        taken: names already used in the folder.
+        limits: what unpacking the attachments may cost.
+        most: letters of a name, without its ending.
+    """
+    inside, unwrapping = dict(_inside(body)), _Unwrapping(limits)
+    found: dict[str, Content] = {}
+    names = {attachment.content_id: attachment.attachment_name for attachment in envelope.manifest}
+    names |= {content_id: None for content_id in inside if content_id not in names}
+    for number, (content_id, name) in enumerate(names.items(), 1):
+        safe = safe_name(name, otherwise=f"tep-{number}", taken=[*taken, *found], most=most)
+        content = parts.get(content_id) or inside.get(content_id)
+        if content is not None:
+            with _open(content) as file:
+                is_packed = is_wrapped(file.read(HEAD_BYTES), name)
+            found[safe] = partial(unwrapping.write, content) if is_packed else content
+    return found
+
+
+def _open(content: bytes | Path) -> IO[bytes]:
+    return content.open("rb") if isinstance(content, Path) else io.BytesIO(content)
+
+
+def _inside(body: bytes) -> Iterator[tuple[str, bytes]]:
+    for attachment in parse_tree(body).iter(f"{{{EDXML}}}Attachment"):
+        content_id = (_text(attachment, "ContentId") or "").strip().removeprefix("cid:")
+        yield content_id, b"".join(decode_pieces(_text(attachment, "ContentTransferEncoded") or ""))
+
+
+def _text(element: etree._Element, name: str) -> str | None:
+    return element.findtext(f"{{{EDXML}}}{name}")
+
+
+class _Unwrapping:
+    """Writes attachments without the archive that a sender's system put around each.
+
+    The limits of :mod:`axis.envelope.unzip` hold for all attachments of a package together; one
+    that exceeds them is written as it came.
+    """
+
+    def __init__(self, limits: ZipLimits) -> None:
+        self._limits = limits
+        self._left = limits.total_bytes
+
+    def write(self, content: bytes | Path, file: IO[bytes]) -> None:
+        """Write one attachment, piece by piece."""
+        limits = replace(self._limits, total_bytes=self._left)
+        with _open(content) as wrapper:
+            try:
+                _, pieces = unwrap(wrapper, limits)
+                for piece in pieces:
+                    file.write(piece)
+                self._left -= file.tell()
+            except EnvelopeError:
+                file.seek(0)
+                file.truncate()
+                wrapper.seek(0)
+                shutil.copyfileobj(wrapper, file)

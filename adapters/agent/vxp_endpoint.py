@@ -1,0 +1,90 @@
+"""Settings for a local eOffice that uses the agent's VXP API: listening address and secret."""
+
+from __future__ import annotations
+
+import ipaddress
+import os
+import secrets
+from pathlib import Path
+from typing import Final
+
+from adapters.agent.folders import sync_folder
+from adapters.agent.settings import AgentSettings, VxpSettings
+from axis.errors import AxisError
+from axis.formats.decoding import read_secret
+
+SECRET_BYTES: Final = 32
+
+
+def listening_at(settings: VxpSettings, *, listen: str | None = None) -> tuple[str, int] | None:
+    """Return host and port to listen on, or None if the VXP API is disabled.
+
+    Args:
+        settings: the folder's settings.
+        listen: an address from the command line, which overrides the settings.
+
+    Raises:
+        AxisError: ``agent.vxp-address``: it is invalid, or open to other machines without their
+            being allowed.
+    """
+    text = listen or settings.listen
+    if not text:
+        return None
+    host, _, port = text.rpartition(":")
+    host = host.strip("[]") or "127.0.0.1"
+    if not port.isascii() or not port.isdecimal() or int(port) > 65535:
+        raise AxisError("agent.vxp-address", address=text[:80], reason="an address and a port")
+    try:
+        is_here = ipaddress.ip_address("127.0.0.1" if host == "localhost" else host).is_loopback
+    except ValueError as error:
+        raise AxisError(
+            "agent.vxp-address", address=text[:80], reason="not an IP address"
+        ) from error
+    if not is_here and not settings.beyond:
+        raise AxisError(
+            "agent.vxp-address", address=text[:80], reason="other machines could call it"
+        )
+    return host, int(port)
+
+
+def system_of(settings: AgentSettings) -> str:
+    """Return the ``systemid`` of the eOffice."""
+    return settings.vxp.system or settings.office
+
+
+def secret_of(settings: AgentSettings, home: Path) -> bytes:
+    """Return the eOffice's secret; create it if there is none yet.
+
+    Raises:
+        AxisError: ``agent.settings``: the file cannot be read or written.
+    """
+    path = home / settings.vxp.secret_file
+    try:
+        if not path.exists():
+            _make(path)
+        found = read_secret(path).strip()
+    except OSError as error:
+        reason = error.strerror or "unreadable"
+        raise AxisError("agent.settings", path=str(path), reason=reason) from error
+    if not found:
+        raise AxisError("agent.settings", path=str(path), reason="it is empty")
+    return found
+
+
+def renew_secret(settings: AgentSettings, home: Path) -> bytes:
+    """Create a new secret; the old one becomes invalid at once, also for a running agent."""
+    _make(home / settings.vxp.secret_file)
+    return secret_of(settings, home)
+
+
+def _make(path: Path) -> None:
+    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    part = path.with_name(f".{path.name}.part")
+    part.unlink(missing_ok=True)
+    handle = os.open(part, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    with os.fdopen(handle, "w", encoding="ascii") as file:
+        file.write(f"{secrets.token_urlsafe(SECRET_BYTES)}\n")
+        file.flush()
+        os.fsync(file.fileno())
+    part.replace(path)
+    sync_folder(path.parent)

@@ -1,0 +1,76 @@
+"""Tracks sent packages: their recipients' states from the axis or, offline, the last known ones."""
+
+from __future__ import annotations
+
+import time
+from typing import Any, Final
+from uuid import UUID
+
+from msgspec.structs import replace
+
+from adapters.agent.context import AgentContext
+from adapters.agent.spool import Job
+from adapters.client import Client
+from adapters.client.values import Recipient
+from axis.delivery.states import FINAL
+from axis.errors import AxisError, Fault
+
+#: Packages queried for one list, and the pause (s) after the axis did not answer.
+ASKED_AT_ONCE: Final = 20
+AWAY_S: Final = 30.0
+#: Factor by which packages with only final states are queried less often.
+OVER_TIMES: Final = 60
+
+
+class Progress:
+    """Queries the axis, and saves the answers in the spool."""
+
+    def __init__(self, agent: AgentContext, *, ask_s: float) -> None:
+        self._agent = agent
+        self._ask_s = ask_s
+        self._away_until = float("-inf")
+
+    def of(self, jobs: list[Job]) -> list[Job]:
+        """Return the jobs with the known states of their recipients."""
+        now = time.time()
+        old = [job for job in jobs if self._is_old(job, now)][:ASKED_AT_ONCE]
+        if not old or time.monotonic() < self._away_until:
+            return jobs
+        fresh: dict[str, Job] = {}
+        try:
+            with self._agent.spool() as spool, self._agent.client(spool, patience_s=2.0) as client:
+                for job in old:
+                    recipients = _asked(client, job)
+                    with spool.together():  # the sending thread may have changed the job
+                        found = spool.find(Job, job.id) or job
+                        fresh[job.id] = replace(found, recipients=recipients, asked_at=now)
+                        spool.put(fresh[job.id])
+        except AxisError as error:
+            if error.fault is Fault.OUTAGE:
+                self._away_until = time.monotonic() + AWAY_S
+        return [fresh.get(job.id, job) for job in jobs]
+
+    def _is_old(self, job: Job, now: float) -> bool:
+        if job.package_id is None or job.state != "done":
+            return False
+        ended = bool(job.recipients) and all(
+            recipient["state"] in FINAL for recipient in job.recipients
+        )
+        return now - job.asked_at > self._ask_s * (OVER_TIMES if ended else 1)
+
+
+def _asked(client: Client, job: Job) -> tuple[dict[str, Any], ...]:
+    submission = client.verdict(UUID(job.package_id), job.sha256)
+    return tuple(_kept(recipient) for recipient in submission.recipients)
+
+
+def _kept(recipient: Recipient) -> dict[str, Any]:
+    return {
+        "delivery_id": str(recipient.delivery_id),
+        "address": recipient.address,
+        "state": recipient.state,
+        "reason": recipient.held_reason,
+        "why": recipient.why,
+        "status_code": recipient.status_code,
+        "confirmed_at": recipient.confirmed_at.isoformat() if recipient.confirmed_at else None,
+    }

@@ -1,0 +1,289 @@
+"""One request to the console, with its user, language and validated fields."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import Future
+from dataclasses import dataclass, field
+from datetime import UTC, date, datetime, timedelta
+from http.cookies import CookieError, SimpleCookie
+from typing import Final
+from urllib.parse import parse_qsl, quote, urlencode
+from uuid import UUID
+
+from starlette.types import Receive, Scope
+
+from adapters.console.labels import word
+from adapters.gateway.installation import Installation
+from adapters.gateway.request_body import read_whole
+from axis.delivery.values import Package
+from axis.delivery.workdays import VIETNAM
+from axis.errors import AxisError, Lang
+from axis.services.accounts.access_log import Look
+from axis.services.accounts.console_accounts import Kind
+from axis.services.accounts.errors import SessionOverError
+from axis.services.accounts.sessions import Person
+
+#: The largest form: several hundred selected deliveries.
+FORM_BYTES: Final = 128 * 1024
+_FIELDS: Final = 2000
+_CONTROL: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
+_UUID: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}", re.ASCII)
+
+#: Fields that choose documents; only their names are recorded.
+_CRITERIA: Final = (
+    *("cause", "document", "from", "need", "office", "older", "package", "province", "q"),
+    *("receiver", "state", "system", "to"),
+)
+
+Fields = Mapping[str, Sequence[str]]
+
+
+@dataclass(slots=True)
+class Visit:
+    """A request to the console; there is no person on pages that need no sign-in."""
+
+    installation: Installation
+    method: str
+    path: str  #: below the console's prefix, such as ``/search``
+    now: datetime
+    lang: Lang
+    address: str
+    secure: bool  #: came over TLS
+    cookies: Mapping[str, str]
+    query: Fields
+    form: Fields = field(default_factory=dict)
+    names: Mapping[str, str] = field(default_factory=dict)  #: parameters in the path
+    signed_in: Person | None = None
+    request_id: str = ""
+    record: Callable[[Look], Future[None]] | None = None  #: records what the answer shows
+    recorded: Future[None] | None = None  #: done when that is recorded
+
+    @property
+    def person(self) -> Person:
+        """The signed-in user.
+
+        Raises:
+            SessionOverError: nobody is signed in.
+        """
+        if self.signed_in is None:
+            raise SessionOverError
+        return self.signed_in
+
+    def demand(self, *kinds: Kind) -> Person:
+        """Return the signed-in user, if they may see this page.
+
+        Raises:
+            SessionOverError: nobody is signed in.
+            AxisError: ``signin.forbidden``: this user may not see the page.
+        """
+        person = self.person
+        if person.kind not in kinds:
+            kind = word(person.kind, self.lang)
+            raise AxisError("signin.forbidden", account=person.name, kind=kind)
+        return person
+
+    def shows(self, *packages: Package, delivery_ids: Sequence[UUID] = (), text: str = "") -> None:
+        """Record that the answer shows documents: these, or else a list that the fields choose.
+
+        This goes on while the page is made; the answer is not sent before it is done.
+        """
+        look = Look(
+            who=self.person.name,
+            action=f"/{self.path.split('/')[1]}",
+            packages=packages,
+            delivery_ids=delivery_ids,
+            criteria=[
+                name for name in _CRITERIA if any(self.form.get(name) or self.query.get(name, ()))
+            ],
+            text=text or self.text("document", most=255) or self.text("package"),
+        )
+        assert self.record is not None  # noqa: S101  the application sets it
+        self.recorded = self.record(look)
+
+    # --- fields ---
+
+    def text(self, name: str, *, most: int = 200) -> str:
+        """Return a field of the form or else of the query; empty if absent.
+
+        Raises:
+            AxisError: ``http.parameter``: it is too long, or has characters that nobody types.
+        """
+        values = self.form.get(name) or self.query.get(name) or [""]
+        return plain(name, values[-1], most).strip()
+
+    def secret(self, name: str) -> str:
+        """Return a field exactly as typed, including blanks.
+
+        Raises:
+            AxisError: ``http.parameter``: as :meth:`text`.
+        """
+        return plain(name, (self.form.get(name) or [""])[-1], 256)
+
+    def day(self, name: str) -> date | None:
+        """Return a date field, or None if it is empty.
+
+        Raises:
+            AxisError: ``http.parameter``: it is not a date.
+        """
+        text = self.text(name, most=10)
+        if not text:
+            return None
+        try:
+            found = date.fromisoformat(text)
+        except ValueError as error:
+            raise AxisError("http.parameter", name=name, reason="YYYY-MM-DD") from error
+        if not 1990 <= found.year <= 2200:
+            raise AxisError("http.parameter", name=name, reason="YYYY-MM-DD")
+        return found
+
+    def instant(self, name: str, *, after: bool = False) -> datetime | None:
+        """Return the start of a day in Vietnam, or with ``after`` its end; None without a date."""
+        day = self.day(name)
+        if day is None:
+            return None
+        begins = datetime(day.year, day.month, day.day, tzinfo=VIETNAM).astimezone(UTC)
+        return begins + timedelta(days=1) if after else begins
+
+    def choice(self, name: str, known: Sequence[str]) -> str:
+        """Return a field that must be one of the known values, or empty.
+
+        Raises:
+            AxisError: ``http.parameter``: it is another value.
+        """
+        text = self.text(name, most=64)
+        if text and text not in known:
+            raise AxisError("http.parameter", name=name, reason=", ".join(known))
+        return text
+
+    def integer(self, name: str, default: int, *, most: int) -> int:
+        """Return a whole number from 0 to ``most``.
+
+        Raises:
+            AxisError: ``http.parameter``: it is invalid.
+        """
+        text = self.text(name, most=20)
+        if not text:
+            return default
+        if not re.fullmatch(r"[0-9]{1,9}", text, re.ASCII) or int(text) > most:
+            raise AxisError("http.parameter", name=name, reason=f"0 … {most}")
+        return int(text)
+
+    def ids(self, name: str, *, most: int) -> tuple[UUID, ...]:
+        """Return the distinct ids in all fields of one name.
+
+        Raises:
+            AxisError: ``http.parameter``: one is not a valid id, or there are too many.
+        """
+        values = self.form.get(name) or self.query.get(name) or []
+        if len(values) > most:
+            raise AxisError("http.parameter", name=name, reason=f"≤ {most}")
+        return tuple(dict.fromkeys(uuid_of(name, value) for value in values))
+
+    def identifier(self, name: str) -> UUID:
+        """Return an id from the path.
+
+        Raises:
+            AxisError: ``http.parameter``: it is invalid.
+        """
+        return uuid_of(name, self.names[name])
+
+    @property
+    def root(self) -> str:
+        """The path of the console as the browser sees it."""
+        return f"{self.installation.settings.gateway.prefix}/console"
+
+    def build_cookie(
+        self, name: str, value: str, *, strict: bool = False, lives_s: int | None = None
+    ) -> tuple[str, str]:
+        """Return the header that sets a cookie; ``lives_s=0`` deletes it."""
+        words = [f"{name}={value}", f"Path={self.root}"]
+        words += [f"SameSite={'Strict' if strict else 'Lax'}", "HttpOnly"]
+        if self.secure:
+            words.append("Secure")
+        if lives_s is not None:
+            words.append(f"Max-Age={lives_s}")
+        return "set-cookie", "; ".join(words)
+
+    def link(self, path: str, **changes: str | int | None) -> str:
+        """Return the URL of a console page with query fields; empty ones are omitted."""
+        fields = {name: str(value) for name, value in changes.items() if value not in (None, "")}
+        return f"{self.root}{quote(path)}" + (f"?{urlencode(fields)}" if fields else "")
+
+    def here(self, **changes: str | int | None) -> str:
+        """Return this page's URL with changed query fields."""
+        now = {name: values[-1] for name, values in self.query.items() if name != "lang"}
+        return self.link(self.path, **(now | changes))
+
+
+def plain(name: str, value: str, most: int) -> str:
+    """Return a value after checking its length and characters.
+
+    Raises:
+        AxisError: ``http.parameter``: it is too long, or has characters that nobody types.
+    """
+    if len(value) > most:
+        raise AxisError("http.parameter", name=name, reason=f"≤ {most}")
+    if _CONTROL.search(value) or any("\ud800" <= letter <= "\udfff" for letter in value):
+        raise AxisError("http.parameter", name=name, reason="a control character")
+    return value
+
+
+def uuid_of(name: str, text: str) -> UUID:
+    """Parse an id.
+
+    Raises:
+        AxisError: ``http.parameter``: it is invalid.
+    """
+    if not _UUID.fullmatch(text):
+        raise AxisError("http.parameter", name=name, reason="a UUID")
+    return UUID(text)
+
+
+def fields_of(raw: bytes) -> dict[str, list[str]]:
+    """Parse the fields of a query or form.
+
+    Raises:
+        AxisError: ``http.parameter``: it is malformed, or has too many fields.
+    """
+    fields: dict[str, list[str]] = {}
+    try:
+        pairs = parse_qsl(
+            raw.decode("ascii"), keep_blank_values=True, max_num_fields=_FIELDS, errors="strict"
+        )
+    except (ValueError, UnicodeDecodeError) as error:
+        raise AxisError("http.parameter", name="form", reason="not readable") from error
+    for name, value in pairs:
+        fields.setdefault(name, []).append(value)
+    return fields
+
+
+def cookies_of(scope: Scope) -> dict[str, str]:
+    """Return the cookies of a request; malformed ones are ignored."""
+    found: dict[str, str] = {}
+    for name, value in scope["headers"]:
+        if name == b"cookie":
+            jar: SimpleCookie = SimpleCookie()
+            try:
+                jar.load(value.decode("latin-1"))
+            except CookieError:
+                continue
+            found |= {key: morsel.value for key, morsel in jar.items()}
+    return found
+
+
+async def form_of(scope: Scope, receive: Receive, *, patience_s: float) -> dict[str, list[str]]:
+    """Return the fields of a submitted form.
+
+    Raises:
+        AxisError: it is invalid.
+    """
+    kind = next((v for n, v in scope["headers"] if n == b"content-type"), b"")
+    media = kind.decode("latin-1").partition(";")[0].strip().lower()
+    if media != "application/x-www-form-urlencoded":
+        raise AxisError(
+            "http.media-type", expected="application/x-www-form-urlencoded", got=media[:60]
+        )
+    body = await read_whole(scope, receive, limit=FORM_BYTES, patience_s=patience_s)
+    return fields_of(body)

@@ -1,0 +1,166 @@
+"""Forwards packages to another axis, and records its answers.
+
+Every step can be repeated: the same bytes are the same package there too. What the other axis does
+not accept now is sent again at growing intervals; a delivery is refused here only if the bytes
+themselves are at fault.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import datetime
+from typing import TYPE_CHECKING, Final
+from uuid import UUID
+
+from adapters.client.asynchronous import AsyncClient
+from adapters.client.digests import measure
+from adapters.client.flows import log_name, step_of, submit
+from adapters.client.values import Submission
+from adapters.peer.refusals import is_final, refusal_of
+from axis.errors import AxisError
+from axis.ledger.entry import Sealer
+from axis.ledger.events import Event
+from axis.services.peers.forwarding import (
+    Outgoing,
+    begin_forwarding,
+    body_file,
+    postpone,
+    record_acceptance,
+    refuse,
+    waiting_packages,
+)
+from axis.services.peers.links import DatabaseUnavailableError
+
+if TYPE_CHECKING:
+    import sqlalchemy as sa
+
+    from axis.store.bodies import Bodies
+    from axis.store.peers import Bundle
+
+log = logging.getLogger(__name__)
+
+#: How long (s) to wait for the other axis's verdict before sending the same bytes again.
+VERDICT_S: Final = 30.0
+#: Packages sent to one axis at the same time.
+AT_ONCE: Final = 8
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Onward:
+    """Forwards packages to one other axis."""
+
+    engine: sa.Engine
+    bodies: Bodies
+    sealer: Sealer
+    system_id: str
+    origin_of: Callable[[int], str]  #: returns the name of our log of a year
+    clock: Callable[[], datetime]
+
+    async def round(self, client: AsyncClient) -> int:
+        """Forward waiting packages; return the number of deliveries that the other axis answered.
+
+        Raises:
+            UnreachableError: it does not answer; nothing is lost, and the rest stays queued.
+            DatabaseUnavailableError: our database cannot be reached.
+        """
+        waiting = await asyncio.to_thread(
+            waiting_packages, self.engine, self.system_id, now=self.clock()
+        )
+        if not waiting:
+            return 0
+        their_origin = await client.run(log_name())
+        turns, down = asyncio.Semaphore(AT_ONCE), list[AxisError]()
+
+        async def send_on(bundle: Bundle) -> int:
+            async with turns:
+                if down:
+                    return 0
+                try:
+                    return await self._send_or_record_why(client, bundle, their_origin)
+                except AxisError as error:
+                    down.append(error)
+                    return 0
+
+        answered = await asyncio.gather(*map(send_on, waiting))
+        if down:
+            raise down[0]
+        return sum(answered)
+
+    async def _send_or_record_why(
+        self, client: AsyncClient, bundle: Bundle, their_origin: str
+    ) -> int:
+        """Forward one package; an error of this package is recorded and does not stop others.
+
+        Raises:
+            AxisError: the link or our database is down, which does not concern the package.
+        """
+        try:
+            return await self.send(client, bundle, their_origin)
+        except DatabaseUnavailableError:
+            raise
+        except Exception as error:
+            refusal, now = refusal_of(error), self.clock()
+            if is_final(error):
+                log.error(
+                    "another axis refused a package",
+                    extra={"peer": self.system_id, "code": refusal.code, "text": refusal.title},
+                )
+                why = f"{refusal.code}: {refusal.title}"
+                await asyncio.to_thread(
+                    refuse, self.engine, self.sealer, self.system_id, bundle, why, now=now
+                )
+                return len(bundle.deliveries)
+            await client.me()  # if this fails too, the link is down
+            if not isinstance(error, AxisError):
+                log.exception("a package was not forwarded", extra={"peer": self.system_id})
+            await asyncio.to_thread(
+                postpone, self.engine, self.system_id, bundle.package_id, refusal, now=now
+            )
+            return 0
+
+    async def send(self, client: AsyncClient, bundle: Bundle, their_origin: str) -> int:
+        """Forward one package, for all its deliveries to offices of that axis.
+
+        Raises:
+            AxisError: ``peer.not-judged``: the other axis gave no verdict in time.
+            Exception: any other error, here or there.
+        """
+        # 1. Record the fetch before sending: from here a recall must ask the office, not stop it.
+        outgoing = await asyncio.to_thread(
+            begin_forwarding, self.engine, self.sealer, self.system_id, bundle, now=self.clock()
+        )
+        if outgoing is None:
+            return 0
+        # 2. Send separate attachments, then the package. Repeating this is idempotent.
+        for digest in outgoing.parts:
+            async with body_file(self.bodies, digest) as part:
+                await client.bring(part)
+        there = await self._submit(client, outgoing)
+        if there.state != "accepted":
+            raise AxisError("peer.not-judged")
+        # 3. Record the ledger entry by which the other axis accepted.
+        entry = await self._entry(client, there.package_id, their_origin)
+        now = self.clock()
+        await asyncio.to_thread(
+            record_acceptance, self.engine, self.sealer, outgoing, there.package_id, entry, now=now
+        )
+        return len(outgoing.bundle.deliveries)
+
+    async def _submit(self, client: AsyncClient, outgoing: Outgoing) -> Submission:
+        headers = {"Axis-Relayed": f"{self.origin_of(outgoing.log)} {outgoing.acceptance}"}
+        async with body_file(self.bodies, outgoing.bundle.digest) as package:
+            body = await asyncio.to_thread(measure, package)
+            return await client.run(submit(body, key=None, wait_s=VERDICT_S, headers=headers))
+
+    async def _entry(self, client: AsyncClient, package_id: UUID, their_origin: str) -> str:
+        """Return the other axis's acceptance entry: its log's name, a blank, the entry's id."""
+        step = await client.run(step_of(package_id, Event.SUBMISSION_ACCEPTANCE.value))
+        if step is None or step.entry_id is None:
+            raise AxisError(
+                "client.answer-unreadable", call=f"receipts of {package_id}", reason="no acceptance"
+            )
+        name, _, latest = their_origin.rpartition("/")
+        return f"{name}/{step.log or latest} {step.entry_id}"

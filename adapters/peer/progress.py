@@ -1,0 +1,84 @@
+"""Queries another axis for the progress of forwarded packages, and records it here."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import TYPE_CHECKING, Final
+
+from adapters.client.asynchronous import AsyncClient
+from adapters.client.errors import ProblemError
+from adapters.client.values import Recipient
+from adapters.peer.refusals import UNKNOWN, refusal_of
+from axis.delivery.states import State
+from axis.ledger.entry import Sealer
+from axis.services.peers.forwarding import ask_later, due_progress, forward_again, record_progress
+
+if TYPE_CHECKING:
+    import sqlalchemy as sa
+
+log = logging.getLogger(__name__)
+
+#: Statuses that concern our access and not the package.
+_ABOUT_US: Final = frozenset({401, 403, 429, 502, 503, 504})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Back:
+    """Queries one other axis."""
+
+    engine: sa.Engine
+    sealer: Sealer
+    system_id: str
+    clock: Callable[[], datetime]
+
+    async def round(self, client: AsyncClient) -> int:
+        """Query the deliveries that are due; return how many have ended there.
+
+        If one package's state cannot be read, it is queried again later; the others continue.
+
+        Raises:
+            UnreachableError, ProblemError: the other axis gives no answer; all are queried again.
+            DatabaseUnavailableError: our database cannot be reached.
+        """
+        ended, now = 0, self.clock()
+        due = await asyncio.to_thread(due_progress, self.engine, self.system_id, now=now)
+        for package_id, deliveries in due.items():
+            try:
+                there = _states((await client.verdict(package_id)).recipients)
+            except ProblemError as error:
+                if error.problem.status in _ABOUT_US:
+                    raise
+                if error.problem.code == UNKNOWN:
+                    refusal = refusal_of(error)
+                    await asyncio.to_thread(
+                        forward_again, self.engine, deliveries, refusal, now=self.clock()
+                    )
+                    continue
+                log.warning(
+                    "another axis does not say what became of a package",
+                    extra={"peer": self.system_id, "package": str(package_id), "why": str(error)},
+                )
+                await asyncio.to_thread(ask_later, self.engine, deliveries, now=self.clock())
+            else:
+                ended += await asyncio.to_thread(
+                    record_progress, self.engine, self.sealer, deliveries, there, now=self.clock()
+                )
+        return ended
+
+
+def _states(recipients: Sequence[Recipient]) -> Mapping[str, tuple[str, str | None]]:
+    """Return address → state there and its cause; after a redirection, of the final recipient."""
+    successors = {recipient.redirect_of: recipient for recipient in reversed(recipients)}
+    states = {}
+    for recipient in reversed(recipients):
+        final = recipient
+        for _ in recipients:  # ends, even if the answer names a circle
+            if final.state != State.REDIRECTED or final.delivery_id not in successors:
+                break
+            final = successors[final.delivery_id]
+        states[recipient.address] = final.state, final.held_reason
+    return states

@@ -1,0 +1,42 @@
+"""The processes of the protocol adapters; each is imported only when it is started."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from multiprocessing.synchronize import Event
+
+    from axis.settings import Settings
+
+
+def serve_gateway(settings: Settings, listening: Event | None = None) -> None:
+    """Run the HTTP APIs in this process until SIGTERM or SIGINT; signals when they listen."""
+    from adapters.gateway.serve import run
+
+    run(settings, listening)
+
+
+def check_gateway_address(settings: Settings) -> None:
+    """Check that the HTTP APIs can listen on their address.
+
+    Raises:
+        AxisError: ``gateway.address``, the address cannot be used.
+    """
+    from adapters.gateway.serve import check_address
+
+    check_address(settings.gateway)
+
+
+def serve_hub(settings: Settings) -> None:
+    """Run the AMQP API in this process until SIGTERM or SIGINT."""
+    from adapters.amqp.hub import work
+
+    work(settings)
+
+
+def serve_peers(settings: Settings) -> None:
+    """Run the links to other axes in this process until SIGTERM or SIGINT."""
+    from adapters.peer.process import work
+
+    work(settings)

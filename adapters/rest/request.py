@@ -1,0 +1,274 @@
+"""One request to an operation: the caller, validated parameters, and the body in pieces."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import AsyncIterator, Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final, TypeVar
+from urllib.parse import parse_qsl
+from uuid import UUID
+
+import msgspec
+from starlette.types import Receive, Scope
+
+from adapters.gateway.installation import Installation
+from adapters.gateway.limits import Limits
+from adapters.gateway.refusals import language_of
+from adapters.gateway.request_body import length_of, read_pieces
+from axis.directory.values import parse_moment
+from axis.errors import AxisError, Lang
+from axis.structs import describe_json_error, ready
+from axis.trust.access.values import Caller
+
+#: The largest JSON body.
+JSON_BYTES: Final = 256 * 1024
+
+_CONTROL: Final = re.compile(r"[\x00-\x1f\x7f]")
+_UUID: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}", re.ASCII)
+
+T = TypeVar("T")
+
+
+@dataclass(slots=True)
+class Call:
+    """An authenticated request; there is no caller on public paths."""
+
+    scope: Scope
+    receive: Receive
+    installation: Installation
+    limits: Limits
+    path: Mapping[str, str]
+    _caller: Caller | None = None
+    _query: dict[str, str] | None = None
+
+    # --- caller and headers ---
+
+    @property
+    def caller(self) -> Caller:
+        """The caller; only for operations that are not public."""
+        assert self._caller is not None  # noqa: S101  operations that are not public always have a caller
+        return self._caller
+
+    @property
+    def lang(self) -> Lang:
+        """The language for texts."""
+        return language_of(self.header("accept-language"))
+
+    def header(self, name: str) -> str | None:
+        """Return a header's value; several values are joined with commas."""
+        key = name.encode()
+        values = [value for found, value in self.scope["headers"] if found == key]
+        return b", ".join(values).decode("latin-1") if values else None
+
+    def url(self, path: str) -> str:
+        """Return the URL of a path of this API."""
+        return f"{self.installation.settings.gateway.url.rstrip('/')}{path}"
+
+    # --- parameters ---
+
+    def text(self, name: str, default: str | None = None, *, most: int = 255) -> str | None:
+        """Return a query parameter.
+
+        Raises:
+            AxisError: ``http.parameter``: it is too long or has control characters.
+        """
+        if self._query is None:
+            raw = self.scope["query_string"].decode("latin-1")
+            try:
+                pairs = parse_qsl(raw, keep_blank_values=True, max_num_fields=50, errors="strict")
+            except (ValueError, UnicodeDecodeError) as error:
+                raise AxisError("http.parameter", name="query", reason="not readable") from error
+            self._query = dict(pairs)
+        value = self._query.get(name)
+        return default if value is None else _plain(name, value, most)
+
+    def integer(self, name: str, default: int, *, least: int = 0, most: int) -> int:
+        """Return a query parameter that is a whole number.
+
+        Raises:
+            AxisError: ``http.parameter``: it is not a whole number, or out of range.
+        """
+        text = self.text(name)
+        if text is None:
+            return default
+        if not re.fullmatch(r"[0-9]{1,18}", text, re.ASCII) or not least <= int(text) <= most:
+            raise AxisError(
+                "http.parameter", name=name, reason=f"a whole number from {least} to {most}"
+            )
+        return int(text)
+
+    def flag(self, name: str) -> bool:
+        """Return a query parameter that is ``true`` or ``false``.
+
+        Raises:
+            AxisError: ``http.parameter``: it is neither ``true`` nor ``false``.
+        """
+        text = self.text(name, "false")
+        if text not in ("true", "false"):
+            raise AxisError("http.parameter", name=name, reason="true or false")
+        return text == "true"
+
+    def instant(self, name: str) -> datetime | None:
+        """Return a query parameter that is a day (its midnight in Vietnam) or an instant.
+
+        Raises:
+            AxisError: ``http.parameter``: it is neither.
+        """
+        text = self.text(name)
+        if text is None:
+            return None
+        try:
+            return parse_moment(text.replace(" ", "+"))  # a plus that the caller did not encode
+        except (ValueError, OverflowError) as error:
+            raise AxisError(
+                "http.parameter", name=name, reason="a day such as 2025-06-30, or an instant"
+            ) from error
+
+    def identifier(self, name: str) -> UUID:
+        """Return an id from the path.
+
+        Raises:
+            AxisError: ``http.parameter``: it is invalid.
+        """
+        text = self.path[name]
+        if not _UUID.fullmatch(text):
+            raise AxisError("http.parameter", name=name, reason="a UUID")
+        return UUID(text)
+
+    def digest(self, name: str) -> bytes:
+        """Return a SHA-256 from the path.
+
+        Raises:
+            AxisError: ``http.parameter``: it is invalid.
+        """
+        return digest_of(name, self.path[name])
+
+    def word(self, name: str, *, most: int = 255) -> str:
+        """Return a text from the path.
+
+        Raises:
+            AxisError: ``http.parameter``: it is too long or has control characters.
+        """
+        return _plain(name, self.path[name], most)
+
+    def wait_s(self, most: float) -> float:
+        """Return how many seconds the caller wants to wait, from the query parameter ``wait``.
+
+        Raises:
+            AxisError: ``http.parameter``: it is not a whole number.
+        """
+        return float(min(self.integer("wait", 0, most=3600), int(most)))
+
+    @property
+    def now(self) -> datetime:
+        """The present time."""
+        return self.installation.now()
+
+    # --- the body ---
+
+    @property
+    def length(self) -> int | None:
+        """The body's announced length in bytes, or None."""
+        return length_of(self.scope)
+
+    def demand_media(self, *expected: str) -> None:
+        """Check that the body has one of these media types.
+
+        Raises:
+            AxisError: ``http.media-type``: it has another type.
+        """
+        media_type = (self.header("content-type") or "").partition(";")[0].strip().lower()
+        if media_type not in expected:
+            raise AxisError(
+                "http.media-type",
+                expected=" or ".join(expected),
+                got=(media_type or "nothing")[:60],
+            )
+
+    async def pieces(self, *, limit: int, must_end: bool = True) -> AsyncIterator[bytes]:
+        """Yield the body in pieces of up to 256 KiB; only one piece is in memory.
+
+        Args:
+            limit: the most bytes allowed.
+            must_end: raise an error if the body is cut off; otherwise end with what arrived.
+
+        Raises:
+            AxisError: ``http.body-too-large``: the body exceeds ``limit``; the rest is not read.
+            AxisError: ``http.too-slow``: no data came for ``[gateway] body_s``, or the rate is too
+                low.
+            AxisError: ``http.cut-off``: the caller closed the connection.
+        """
+        patience = self.installation.settings.gateway.body_s
+        reading = read_pieces(
+            self.scope, self.receive, limit=limit, patience_s=patience, must_end=must_end
+        )
+        async for piece in reading:
+            yield piece
+
+    def submitted(self, *, limit: int, must_end: bool = True) -> AsyncIterator[bytes]:
+        """Yield a body that counts in the system's daily quota; see :meth:`pieces`.
+
+        Raises:
+            AxisError: ``http.quota``: the quota of bytes is used up.
+        """
+        pieces = self.pieces(limit=limit, must_end=must_end)
+        return self.limits.charged(self.caller.system_id, pieces)
+
+    async def body(self, *, limit: int) -> bytes:
+        """Return a small body as one value.
+
+        Raises:
+            AxisError: see :meth:`pieces`.
+        """
+        return b"".join([piece async for piece in self.pieces(limit=limit)])
+
+    async def json(self, kind: type[T]) -> T:
+        """Return the JSON body as a value of a type.
+
+        Raises:
+            AxisError: it is not JSON of that type.
+        """
+        self.demand_media("application/json")
+        content = await self.body(limit=JSON_BYTES)
+        try:
+            return msgspec.json.decode(content, type=ready(kind))
+        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
+            raise AxisError(
+                "http.parameter", name="body", reason=describe_json_error(error)
+            ) from error
+
+    def prefers(self, name: str) -> str | None:
+        """Return the value of a preference (RFC 7240); ``""`` if it has no value.
+
+        Raises:
+            AxisError: ``http.header``: the header Prefer is too long.
+        """
+        header = self.header("prefer") or ""
+        if len(header) > 1000:
+            raise AxisError("http.header", name="Prefer", reason="too long")
+        for item in header.split(","):
+            key, _, value = item.strip().partition("=")
+            if key.strip().lower() == name:
+                return value.partition(";")[0].strip().strip('"')
+        return None
+
+
+def digest_of(name: str, text: str) -> bytes:
+    """Parse a SHA-256 in hex.
+
+    Raises:
+        AxisError: ``http.parameter``: it is invalid.
+    """
+    if not re.fullmatch(r"[0-9a-fA-F]{64}", text, re.ASCII):
+        raise AxisError("http.parameter", name=name, reason="a SHA-256 as 64 hex digits")
+    return bytes.fromhex(text)
+
+
+def _plain(name: str, value: str, most: int) -> str:
+    if len(value) > most:
+        raise AxisError("http.parameter", name=name, reason=f"at most {most} characters")
+    if _CONTROL.search(value) or any("\ud800" <= letter <= "\udfff" for letter in value):
+        raise AxisError("http.parameter", name=name, reason="no control characters")
+    return value

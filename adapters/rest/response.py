@@ -1,0 +1,169 @@
+"""Answers as JSON, text or exact bytes, with ETag, Range and digests (RFC 9110, RFC 9530)."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import re
+from collections.abc import AsyncIterator, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Final
+
+import msgspec
+from starlette.types import Send
+
+from adapters.rest.request import Call
+from axis.errors import AxisError
+
+_RANGE: Final = re.compile(r"bytes=([0-9]{0,18})-([0-9]{0,18})", re.ASCII)
+_encoder = msgspec.json.Encoder()
+
+#: Bodies up to this size (bytes) are read and verified in memory as one piece.
+SMALL: Final = 256 * 1024
+
+
+@dataclass(slots=True, kw_only=True)
+class Answer:
+    """An answer whose body is bytes, or pieces of known or unknown total length."""
+
+    status: int = 200
+    body: bytes | AsyncIterator[bytes] = b""
+    headers: dict[str, str] = field(default_factory=dict)
+    length: int | None = None  #: total length of the pieces; None: chunked encoding
+
+    async def send(self, send: Send, *, patience_s: float, with_body: bool = True) -> None:
+        """Send the answer to the server.
+
+        Raises:
+            AxisError: ``http.too-slow``: the caller reads too slowly; the connection must be
+                closed.
+        """
+        whole = self.body if isinstance(self.body, bytes) else None
+        length = len(whole) if whole is not None else self.length
+        headers = [(name.encode(), value.encode("latin-1")) for name, value in self.headers.items()]
+        if length is not None and self.status not in (204, 304):
+            headers.append((b"content-length", str(length).encode()))
+        await send({"type": "http.response.start", "status": self.status, "headers": headers})
+        if not with_body or whole is not None:
+            body = whole if with_body and whole is not None else b""
+            await send({"type": "http.response.body", "body": body})
+            return
+        assert not isinstance(self.body, bytes)  # noqa: S101  said above
+        async for piece in self.body:
+            try:
+                async with asyncio.timeout(patience_s):
+                    await send({"type": "http.response.body", "body": piece, "more_body": True})
+            except TimeoutError as error:
+                raise AxisError("http.too-slow", limit=int(patience_s)) from error
+        await send({"type": "http.response.body", "body": b""})
+
+
+def as_json(value: object, status: int = 200, headers: Mapping[str, str] | None = None) -> Answer:
+    """Return a value as a JSON answer."""
+    return Answer(
+        status=status,
+        body=_encoder.encode(value),
+        headers={"content-type": "application/json"} | dict(headers or {}),
+    )
+
+
+def as_text(text: str) -> Answer:
+    """Return plain text as an answer."""
+    return Answer(body=text.encode(), headers={"content-type": "text/plain; charset=utf-8"})
+
+
+def is_known(call: Call, etag: str) -> bool:
+    """Return whether the caller already has this answer (If-None-Match)."""
+    known = call.header("if-none-match")
+    if known is None:
+        return False
+    tags = [tag.strip().removeprefix("W/") for tag in known.split(",")]
+    return "*" in tags or etag in tags
+
+
+def span_of(call: Call, etag: str, size: int) -> tuple[int, int] | bool | None:
+    """Return the requested range as ``(first, end)``; None: whole body; False: not satisfiable.
+
+    Several ranges, and malformed ones, are answered with the whole body, as RFC 9110 allows.
+    """
+    header = call.header("range")
+    if header is None or (call.header("if-range") or etag) != etag:
+        return None
+    found = _RANGE.fullmatch(header.strip())
+    if found is None or (not found[1] and not found[2]):
+        return None
+    if not found[1]:
+        first = max(0, size - int(found[2]))
+        return (first, size) if int(found[2]) and size else False
+    first = int(found[1])
+    last = int(found[2]) if found[2] else size - 1
+    if found[2] and last < first:
+        return None
+    return (first, min(last + 1, size)) if first < size else False
+
+
+async def as_body(
+    call: Call,
+    digest: bytes,
+    size: int,
+    *,
+    media_type: str,
+    headers: Mapping[str, str] | None = None,
+) -> Answer:
+    """Return stored bytes, or the requested range of them, using constant memory.
+
+    The bytes are first read through and compared with their digest, so that damaged ones are not
+    sent.
+
+    Raises:
+        BodyMissingError, BodyCorruptError: the stored bytes are missing or damaged.
+    """
+    installation = call.installation
+    etag = etag_of(digest)
+    fields = {
+        "content-type": media_type,
+        "etag": etag,
+        "accept-ranges": "bytes",
+        "repr-digest": digest_field(digest),
+        "content-disposition": "attachment",
+    } | dict(headers or {})
+    span = span_of(call, etag, size)
+    if span is False:
+        return Answer(status=416, headers=fields | {"content-range": f"bytes */{size}"})
+    first, end = span if isinstance(span, tuple) else (0, size)
+    if span is None:
+        fields["content-digest"] = fields["repr-digest"]
+    else:
+        fields["content-range"] = f"bytes {first}-{end - 1}/{size}"
+    status = 206 if span is not None else 200
+    if size <= SMALL:
+        body = await installation.in_thread(installation.bodies.read, digest)
+        return Answer(status=status, body=body[first:end], headers=fields)
+    await installation.in_thread(installation.bodies.check, digest)
+    return Answer(
+        status=status,
+        body=_pieces(call, digest, first, end - first),
+        length=end - first,
+        headers=fields,
+    )
+
+
+def etag_of(digest: bytes) -> str:
+    """Return the entity tag for a digest."""
+    return f'"{digest.hex()}"'
+
+
+def digest_field(digest: bytes) -> str:
+    """Return a SHA-256 in the format of RFC 9530."""
+    return f"sha-256=:{base64.b64encode(digest).decode()}:"
+
+
+async def _pieces(call: Call, digest: bytes, first: int, left: int) -> AsyncIterator[bytes]:
+    installation = call.installation
+    source: Iterator[bytes] = iter(installation.bodies.stream(digest, start=first))
+    while left > 0:
+        piece = await installation.in_thread(next, source, b"")
+        if not piece:
+            return  # the server notices missing bytes and closes the connection
+        yield piece[:left]
+        left -= len(piece)

@@ -1,0 +1,296 @@
+"""Measures the HTTP API: complete round trips, idle long polls, and memory for large packages.
+
+A round trip submits a signed package and gets its verdict, lists the receiver's mailbox, fetches
+the bytes, compares them and confirms. Gateway, relay, notary, both servers and the load generator
+share the machine. Each connection has its own receiver.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import os
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Final
+
+from adapters.tools.bench.country import SENDER_SYSTEM, Country, country_of, packages
+from adapters.tools.bench.http import Client, open_client
+from adapters.tools.bench.percentiles import spread_ms
+from adapters.tools.bench.resource_usage import Watch, cpu_s
+from adapters.tools.bench.servers import Servers
+from adapters.tools.bench.serving import Serving, serving
+from axis.errors import AxisError
+from axis.settings import Settings
+from axis.workers.process import loop_factory
+
+LARGE_BYTES: Final = 50 * 1024 * 1024
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ProtocolsBench:
+    """Parameters of a run."""
+
+    trips: int  #: round trips for each number of connections
+    size_bytes: int  #: size of the attachment after Base64 encoding
+    connections: Sequence[int]
+    polls: int  #: number of idle long polls
+    large: bool = True
+    minutes: float | None = None  #: time over which to spread the trips; None: as fast as possible
+
+
+@dataclass(slots=True)
+class Times:
+    """Durations of each step, in seconds, and the number of failed round trips."""
+
+    submit: list[float] = field(default_factory=list)
+    poll: list[float] = field(default_factory=list)
+    fetch: list[float] = field(default_factory=list)
+    confirm: list[float] = field(default_factory=list)
+    trip: list[float] = field(default_factory=list)
+    wrong: int = 0
+
+
+def run(
+    bench: ProtocolsBench, where: Servers, home: Path, say: Callable[..., None]
+) -> dict[str, Any]:
+    """Measure and return the figures; ``wrong`` lists reasons why they are invalid.
+
+    Raises:
+        AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
+            measurement.
+        TimeoutError: the gateway did not answer.
+    """
+    most = max(bench.connections)
+    is_spread = bench.minutes is not None
+    with serving(where, home, country_of(most, most), scheduler=is_spread) as axis:
+        return _measure(bench, where, axis, say)
+
+
+def _measure(
+    bench: ProtocolsBench, where: Servers, axis: Serving, say: Callable[..., None]
+) -> dict[str, Any]:
+    country, signer, supervisor = axis.country, axis.signer, axis.supervisor
+    load = _Load(axis.settings, country, axis.tokens)
+    with asyncio.Runner(loop_factory=loop_factory()) as runner:
+        runner.run(axis.until_ready())
+        gateway = supervisor.process_ids()["gateway"]
+        figures: dict[str, Any] = {"package_bytes": 0, "trips": [], "series": []}
+        made = packages(
+            country,
+            signer,
+            count=bench.trips * len(bench.connections),
+            size_bytes=bench.size_bytes,
+        )
+        for turn, connections in enumerate(bench.connections):
+            say("signing {count} packages …", count=bench.trips)
+            fresh = [next(made) for _ in range(bench.trips)]
+            work = _addressed(country, fresh, first=turn * bench.trips)
+            figures["package_bytes"] = len(work[0][1])
+            say(
+                "{trips} round trips over {connections} connections …",
+                trips=bench.trips,
+                connections=connections,
+            )
+            gc.freeze()
+            pids = {**supervisor.process_ids(), "callers": os.getpid(), **where.pids}
+            with Watch(pids) as watch:
+                began = time.perf_counter()
+                times = runner.run(
+                    load.trips(work, connections, spread_s=(bench.minutes or 0.0) * 60)
+                )
+                seconds = time.perf_counter() - began
+                used = watch.figures(units=max(1, len(times.trip)))
+                used["grown_mib"] = watch.grown_mib()
+                figures["series"] += [
+                    {**curve, "name": f"{curve['name']}, {connections} connections"}
+                    for curve in watch.series()
+                ]
+            figures["trips"].append(
+                {
+                    "connections": connections,
+                    "trips_per_s": round(len(times.trip) / seconds, 1),
+                    "requests_per_s": round(4 * len(times.trip) / seconds, 1),
+                    "seconds": round(seconds, 2),
+                    "wrong": times.wrong,
+                    **used,
+                    **{
+                        name: spread_ms(getattr(times, name))
+                        for name in ("trip", "submit", "poll", "fetch", "confirm")
+                    },
+                }
+            )
+        if bench.polls:
+            say("{count} idle long polls …", count=bench.polls)
+            figures["polls"] = runner.run(load.polls(bench.polls, gateway))
+        if bench.large:
+            say("50 MB up and down …")
+            (large,) = packages(country, signer, count=1, size_bytes=LARGE_BYTES)
+            figures["large"] = runner.run(load.large(large, gateway))
+        figures["wrong"] = _wrong(figures)
+        return figures
+
+
+def _wrong(figures: dict[str, Any]) -> list[str]:
+    """Return why the figures are invalid: requests that failed or were answered wrongly."""
+    wrong = [
+        f"{row['wrong']} round trips over {row['connections']} connections went wrong"
+        for row in figures["trips"]
+        if row["wrong"]
+    ]
+    if figures.get("polls", {}).get("answered_too_soon"):
+        wrong.append("idle polls were answered before anything came")
+    if not figures.get("large", {}).get("whole", True):
+        wrong.append("a large package did not come back whole")
+    return wrong
+
+
+class _Load:
+    """The load generator: sends all requests of the sender and the receivers."""
+
+    def __init__(self, settings: Settings, country: Country, tokens: dict[str, str]) -> None:
+        self._host, self._port = settings.gateway.host, settings.gateway.port
+        self._country = country
+        self._tokens = tokens
+
+    async def trips(
+        self, work: list[tuple[str, bytes]], connections: int, *, spread_s: float
+    ) -> Times:
+        """Do a round trip with each package, over ``connections`` connections in parallel.
+
+        They begin at regular intervals within ``spread_s`` seconds; 0: as fast as possible.
+        """
+        times = Times()
+        by_system: dict[str, list[bytes]] = {}
+        for system, package in work:
+            by_system.setdefault(system, []).append(package)
+        shares: list[list[tuple[str, bytes]]] = [[] for _ in range(connections)]
+        for number, (system, share) in enumerate(by_system.items()):
+            shares[number % connections] += [(system, package) for package in share]
+        await asyncio.gather(
+            *(self._caller(share, times, spread_s / max(1, len(share))) for share in shares)
+        )
+        return times
+
+    async def _caller(
+        self, share: list[tuple[str, bytes]], times: Times, interval_s: float
+    ) -> None:
+        client = await self._client(SENDER_SYSTEM)
+        clock = time.perf_counter
+        began = clock()
+        for number, (system, package) in enumerate(share):
+            if interval_s:
+                await asyncio.sleep(max(0.0, began + number * interval_s - clock()))
+            token = self._tokens[system]
+            t0 = clock()
+            sent = await client.ask("POST", "/v1/packages", package)
+            t1 = clock()
+            listed = await client.ask("GET", "/v1/mailbox?limit=10&wait=10", token=token)
+            t2 = clock()
+            items = listed.json()["items"] if listed.status == 200 else []
+            if sent.status != 201 or len(items) != 1:
+                times.wrong += 1
+                continue
+            delivery = items[0]["delivery_id"]
+            body = await client.ask("GET", f"/v1/deliveries/{delivery}/body", token=token)
+            t3 = clock()
+            kept = await client.ask("POST", f"/v1/deliveries/{delivery}/confirm", token=token)
+            t4 = clock()
+            if body.body != package or kept.status != 200:
+                times.wrong += 1
+            times.submit.append(t1 - t0)
+            times.poll.append(t2 - t1)
+            times.fetch.append(t3 - t2)
+            times.confirm.append(t4 - t3)
+            times.trip.append(t4 - t0)
+        client.close()
+
+    async def polls(self, count: int, gateway: int) -> dict[str, Any]:
+        """Open ``count`` idle long polls and return what they cost the gateway."""
+        idle = _resident_bytes(gateway)
+        systems = self._country.systems
+        clients = [await self._client(systems[n % len(systems)]) for n in range(count)]
+        waits = [
+            asyncio.create_task(client.ask("GET", "/v1/mailbox?wait=60")) for client in clients
+        ]
+        await asyncio.sleep(3)
+        used = cpu_s(gateway)
+        await asyncio.sleep(5)
+        used = cpu_s(gateway) - used
+        grown = _resident_bytes(gateway) - idle
+        answered = sum(task.done() for task in waits)
+        for task in waits:
+            task.cancel()
+        for client in clients:
+            client.close()
+        await asyncio.gather(*waits, return_exceptions=True)
+        return {
+            "count": count,
+            "answered_too_soon": answered,
+            "idle_bytes": idle,
+            "more_bytes": grown,
+            "cores": round(used / 5, 3),
+        }
+
+    async def large(self, package: bytes, gateway: int) -> dict[str, Any]:
+        """Submit and fetch one large package; return times and the gateway's peak memory."""
+        client = await self._client(SENDER_SYSTEM)
+        idle = _resident_bytes(gateway)
+        _forget_peak(gateway)
+        began = time.perf_counter()
+        sent = await client.ask("POST", "/v1/packages", package)
+        up_s, up_peak = time.perf_counter() - began, _peak_bytes(gateway)
+        if sent.status not in (201, 202):
+            raise AxisError("bench.servers-in-use", queue="/v1/packages", count=sent.status)
+        if sent.status == 202:
+            where = sent.json()["links"]["self"]
+            sent = await client.ask("GET", f"{where}&wait=60")
+        delivery = sent.json()["recipients"][0]
+        system = next(
+            name for name, codes in self._country.offices.items() if delivery["address"] in codes
+        )
+        _forget_peak(gateway)
+        began = time.perf_counter()
+        path = f"/v1/deliveries/{delivery['delivery_id']}/body"
+        body = await client.ask("GET", path, token=self._tokens[system], keep=False)
+        down_s, down_peak = time.perf_counter() - began, _peak_bytes(gateway)
+        client.close()
+        return {
+            "package_bytes": len(package),
+            "whole": body.size_bytes == len(package),
+            "upload_s": round(up_s, 2),
+            "upload_more_bytes": up_peak - idle,
+            "download_s": round(down_s, 2),
+            "download_more_bytes": down_peak - idle,
+        }
+
+    async def _client(self, system: str) -> Client:
+        return await open_client(self._host, self._port, self._tokens[system])
+
+
+def _addressed(country: Country, made: Sequence[bytes], *, first: int) -> list[tuple[str, bytes]]:
+    """Return each package with its receiving system; packages go to all offices in turn."""
+    system_of = {code: system for system, codes in country.offices.items() for code in codes}
+    codes = country.codes
+    return [
+        (system_of[codes[number % len(codes)]], package)
+        for number, package in enumerate(made, first)
+    ]
+
+
+def _resident_bytes(pid: int) -> int:
+    pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
+    return pages * os.sysconf("SC_PAGE_SIZE")
+
+
+def _forget_peak(pid: int) -> None:
+    Path(f"/proc/{pid}/clear_refs").write_text("5")
+
+
+def _peak_bytes(pid: int) -> int:
+    for line in Path(f"/proc/{pid}/status").read_text().splitlines():
+        if line.startswith("VmHWM:"):
+            return int(line.split()[1]) * 1024
+    return 0

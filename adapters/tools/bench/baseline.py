@@ -1,0 +1,119 @@
+"""Compares the relay with a baseline script that runs on the same servers with the same load."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable, Iterable
+from pathlib import Path
+from statistics import median
+from typing import Any, Final
+
+from adapters.tools.bench.relay import RelayBench, run
+from adapters.tools.bench.servers import Servers
+from axis.errors import AxisError
+
+TIMEOUT_S: Final = 900
+#: Attachment size in bytes → number of packages, chosen so that a run takes some seconds.
+SIZES: Final = {5_000: 8_000, 30_000: 6_000, 300_000: 2_000}
+
+
+def run_pairs(
+    bench: RelayBench,
+    where: Servers,
+    home: Path,
+    *,
+    pairs: int,
+    script: Path | None,
+    say: Callable[..., None],
+) -> dict[str, Any]:
+    """Measure several times, alternating with the baseline script if given; return the medians.
+
+    Raises:
+        AxisError: ``bench.floor-failed``: the baseline script failed or printed no figure.
+        AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
+            measurement.
+    """
+    figures, floors = [], []
+    for pair in range(pairs):
+        say("run {pair} of {pairs} …", pair=pair + 1, pairs=pairs)
+        figures.append(run(bench, where, home / f"run-{pair}"))
+        shutil.rmtree(home / f"run-{pair}", ignore_errors=True)
+        if script is not None:
+            floors.append(run_floor(script, bench, where))
+    middle = median(result["docs_per_s"] for result in figures)
+    answer = figures[-1] | {
+        "docs_per_s": middle,
+        "runs": [result["docs_per_s"] for result in figures],
+        "lost": sum(result["lost"] for result in figures),
+        "duplicated": sum(result["duplicated"] for result in figures),
+        "refused": sum(result["refused"] for result in figures),
+        "wrong": [why for result in figures for why in result["wrong"]],
+    }
+    if floors:
+        answer["floor_docs_per_s"] = median(floors)
+        answer["floor_runs"] = floors
+        answer["ratio"] = round(middle / answer["floor_docs_per_s"], 3)
+    return answer
+
+
+def run_sizes(
+    benches: Iterable[RelayBench],
+    where: Servers,
+    home: Path,
+    *,
+    pairs: int,
+    script: Path,
+    say: Callable[..., None],
+) -> dict[str, Any]:
+    """Compare the relay with the baseline script at several attachment sizes.
+
+    Raises:
+        AxisError: see :func:`run_pairs`.
+    """
+    rows, wrong = [], []
+    for bench in benches:
+        say("attachments of {size} bytes …", size=bench.size_bytes)
+        medians = run_pairs(bench, where, home, pairs=pairs, script=script, say=say)
+        wrong += [f"{bench.size_bytes} bytes: {why}" for why in medians["wrong"]]
+        rows.append(
+            {
+                "size": bench.size_bytes,
+                **{
+                    name: medians[name]
+                    for name in (
+                        *("document_bytes", "docs", "docs_per_s", "floor_docs_per_s", "ratio"),
+                        *("runs", "floor_runs", "stage_ms", "cpu_ms", "busy_share", "peak_mib"),
+                        *("lost", "duplicated", "refused"),
+                    )
+                },
+            }
+        )
+    return {"sizes": rows, "pairs": pairs, "wrong": wrong}
+
+
+def run_floor(script: Path, bench: RelayBench, where: Servers) -> float:
+    """Return the documents per second that the baseline script reaches.
+
+    Raises:
+        AxisError: ``bench.floor-failed``: it failed or printed no figure.
+    """
+    words = [
+        sys.executable,
+        str(script),
+        *("--amqp", where.amqp),
+        *("--pg", where.pg.replace("postgresql+psycopg://", "postgresql://", 1)),
+        *("--size", str(bench.size_bytes)),
+        *("--docs", str(bench.docs)),
+        *("--workers", str(bench.workers)),
+    ]
+    done = subprocess.run(  # the operator named the script
+        words, capture_output=True, text=True, timeout=TIMEOUT_S, check=False
+    )
+    lines = done.stdout.strip().splitlines()
+    if done.returncode or not lines:
+        reason = (done.stderr.strip().splitlines() or ["no output"])[-1]
+        raise AxisError("bench.floor-failed", script=str(script), reason=reason)
+    return float(json.loads(lines[-1])["docs_per_s"])

@@ -1,0 +1,193 @@
+"""Shared by all benchmarks: options, working folder and database, and output of the figures."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import wraps
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import click
+
+from axis.commands.support.language import translate
+from axis.commands.support.output import say, show_object, show_table
+from axis.commands.support.session import Session
+from axis.formats.bounded import read_file
+
+if TYPE_CHECKING:
+    from adapters.tools.bench.differences import Difference
+    from adapters.tools.bench.servers import Servers
+
+_F = TypeVar("_F", bound=Callable[..., Any])
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Output:
+    """How the figures of a call are shown."""
+
+    bench: str
+    form: str | None  #: ``json`` or ``table``; None: a table on a terminal, else JSON
+    html: Path | None
+    before: Mapping[str, Any] | None  #: figures to compare with
+    load: float  #: load average of the machine in the minute before the run
+
+
+def output_options(bench: str) -> Callable[[_F], _F]:
+    """Add ``--json``, ``--table``, ``--html`` and ``--compare``, passed together as ``output``."""
+
+    def give(function: _F) -> _F:
+        @click.option("--json", "form", flag_value="json", help="Print JSON, on a terminal too.")
+        @click.option("--table", "form", flag_value="table", help="Print a table, in a pipe too.")
+        @click.option(
+            "--html",
+            type=click.Path(dir_okay=False, writable=True, path_type=Path),
+            help="Write a page with plots, too.",
+        )
+        @click.option(
+            "--compare",
+            type=click.Path(exists=True, dir_okay=False, path_type=Path),
+            help="Figures of a run before (--json), to show the difference.",
+        )
+        @wraps(function)
+        def called(
+            *args: Any, form: str | None, html: Path | None, compare: Path | None, **given: Any
+        ) -> Any:
+            before = _before(compare, bench) if compare else None
+            load = round(os.getloadavg()[0], 2)
+            output = Output(bench=bench, form=form, html=html, before=before, load=load)
+            return function(*args, output=output, **given)
+
+        return called  # type: ignore[return-value]
+
+    return give
+
+
+def _before(compare: Path, bench: str) -> Mapping[str, Any]:
+    """Read the figures to compare with, before anything is measured."""
+    from adapters.tools.bench.differences import parse_figures
+
+    return parse_figures(read_file(compare), bench=bench, source=str(compare))
+
+
+def servers_options(function: _F) -> _F:
+    """Add ``--amqp`` and ``--pg`` to a command."""
+    function = click.option("--pg", help="PostgreSQL to use; default: one of its own.")(function)
+    return click.option("--amqp", help="RabbitMQ to use; default: one of its own.")(function)
+
+
+def numbers_of(connections: str) -> list[int]:
+    """Return the numbers of the option ``--connections``."""
+    try:
+        return [int(word) for word in connections.split(",")]
+    except ValueError as error:
+        raise click.UsageError("--connections takes numbers with commas between") from error
+
+
+@contextmanager
+def bench_home(session: Session) -> Iterator[Path]:
+    """Yield an empty folder for one benchmark, and remove it afterwards."""
+    home = session.settings.path("bench")
+    shutil.rmtree(home, ignore_errors=True)
+    home.mkdir(parents=True)
+    try:
+        yield home
+    finally:
+        shutil.rmtree(home, ignore_errors=True)
+
+
+@contextmanager
+def bench_database(home: Path, pg: str | None) -> Iterator[str]:
+    """Yield the URL of the given PostgreSQL, or of one that is started for this benchmark."""
+    if pg is not None:
+        yield pg
+        return
+    from adapters.tools.servers.postgresql import PrivatePostgreSQL
+
+    with PrivatePostgreSQL(home / "postgresql", disposable=True) as server:
+        yield server.url
+
+
+def measured(
+    session: Session,
+    measure: Callable[[Servers, Path], dict[str, Any]],
+    *,
+    amqp: str | None,
+    pg: str | None,
+) -> dict[str, Any]:
+    """Run a benchmark on RabbitMQ and PostgreSQL, and return its figures.
+
+    If PostgreSQL could lose a commit, nothing is measured: the result only says what is wrong.
+    """
+    from adapters.tools.bench.servers import servers
+    from adapters.tools.bench.validity import unsafe_settings
+
+    with bench_home(session) as home, servers(amqp, pg, home) as where:
+        if unsafe := unsafe_settings(where.pg):
+            return {"wrong": unsafe}
+        return measure(where, home)
+
+
+def finish(context: click.Context, figures: Mapping[str, Any], output: Output) -> None:
+    """Show the figures of a run; exit 1 if something makes them invalid, which is shown first."""
+    from adapters.tools.bench.differences import differences
+    from adapters.tools.bench.machine import describe_machine
+
+    wrong = list(figures.get("wrong", ()))
+    for line in wrong:
+        say(line)
+    shown: dict[str, Any] = {"wrong": wrong} if wrong else {}
+    machine = describe_machine() | {"load_before": output.load}
+    shown |= {"bench": output.bench, **figures, "wrong": wrong, "machine": machine}
+    compared = differences(output.before, shown) if output.before is not None else []
+    if output.html is not None:
+        output.html.write_text(_page(shown, compared), encoding="utf-8")
+        say("the page is {file}", file=output.html)
+    if output.form == "table" or (output.form is None and sys.stdout.isatty()):
+        _show(shown, compared)
+    else:
+        if output.before is not None:
+            shown["compared"] = [difference.row for difference in compared]
+        show_object(shown)
+    if wrong:
+        context.exit(1)
+
+
+def _show(figures: Mapping[str, Any], compared: Sequence[Difference]) -> None:
+    from adapters.tools.bench.differences import flat
+
+    rows = [(f"machine.{name}", str(value)) for name, value in figures["machine"].items()]
+    rows += [(name, _cell(value)) for name, value in flat(figures).items()]
+    if not compared:
+        show_table(("figure", "value"), rows)
+        return
+    changes = {
+        difference.figure: (f"{difference.before:g}", difference.change) for difference in compared
+    }
+    table = [(name, value, *changes.get(name, ("", ""))) for name, value in rows]
+    show_table(("figure", "value", "before", "change"), table)
+
+
+def _page(figures: Mapping[str, Any], compared: Sequence[Difference]) -> str:
+    from adapters.tools.bench.page import write_page
+
+    words = {
+        "wrong": translate("these figures say nothing"),
+        "machine": translate("machine"),
+        "figures": translate("figures"),
+        "figure": translate("figure"),
+        "before": translate("before"),
+        "now": translate("now"),
+        "change": translate("change"),
+    }
+    return write_page(
+        figures, title=f"axis bench {figures['bench']}", words=words, compared=compared
+    )
+
+
+def _cell(value: object) -> str:
+    return f"{value:g}" if isinstance(value, float) else str(value)

@@ -1,0 +1,217 @@
+"""Measures one day of national traffic, from submission to the last signed checkpoint.
+
+The clock starts with the first submitted package and stops when a checkpoint covers the last ledger
+entry: from then on a receipt exists for everything. Packages are written, signed and stored before
+the clock starts. The measured work is: validate, record, route, notify, fetch, confirm, answer with
+statuses 01 and 03, and record every step in the ledger.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final
+
+import sqlalchemy as sa
+
+from adapters.tools.bench.country import country_of, prepare_correspondents
+from adapters.tools.bench.offices import Offices
+from adapters.tools.bench.packages import DocumentFlow, write_packages
+from adapters.tools.bench.resource_usage import Watch
+from adapters.tools.bench.servers import Servers, installation
+from adapters.tools.bench.traffic_mix import plan
+from adapters.tools.bench.validity import problems_in
+from axis.broker.connection import connected, open_channel
+from axis.broker.topology import INTAKE_QUEUE
+from axis.settings import RelaySettings, Settings
+from axis.store.engine import open_engine, transaction
+from axis.workers.serve.prepare import prepare
+from axis.workers.serve.processes import serve_notary
+from axis.workers.serve.supervise import Supervisor
+
+#: Time limit for the workers to start consuming.
+START_S: Final = 60.0
+#: Time limit for the notary to process the remaining entries after the last confirmation.
+SEALING_S: Final = 600.0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DayBench:
+    """Parameters of a run."""
+
+    scale: float  #: 1 is 90,323 packages
+    workers: int
+    examiners: int = 0  #: validation processes of each worker; 0: the worker validates itself
+    second_opinion: bool = True
+    backlog: int = 1000  #: maximum number of documents in flight
+    seed: int = 1
+    offices: int = 3321  #: communes
+    systems: int = 34  #: one for each province, serving its communes
+    minutes: float | None = (
+        None  #: spread the documents over this time; None: send as fast as possible
+    )
+
+
+def run(bench: DayBench, where: Servers, home: Path, say: Callable[..., None]) -> dict[str, Any]:
+    """Measure once and return the figures; ``wrong`` lists reasons why they are invalid.
+
+    Raises:
+        AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
+            measurement.
+        TimeoutError: nothing arrived for two minutes, or the ledger was not completed in time.
+    """
+    country = country_of(bench.offices, bench.systems)
+    relay = RelaySettings(workers=bench.workers, examiners=bench.examiners)
+    with installation(
+        where, home, relay=relay, second_opinion=bench.second_opinion, systems=country.systems
+    ) as settings:
+        prepare(settings)
+        engine = open_engine(settings.database_url)
+        try:
+            signers = prepare_correspondents(engine, settings.path("certs"), country)
+            plans = plan(bench.scale, country.codes, seed=bench.seed)
+            system_of = {
+                code: system for system, codes in country.offices.items() for code in codes
+            }
+            bodies = settings.path(settings.bodies.path)
+            flows: list[DocumentFlow] = []
+            for flow in write_packages(plans, system_of, signers, bodies):
+                flows.append(flow)
+                if len(flows) % 1000 == 0:
+                    say(
+                        "{done} of {all} documents are written and signed …",
+                        done=len(flows),
+                        all=len(plans),
+                    )
+            return _measure(bench, settings, where, engine, country.systems, flows, say)
+        finally:
+            engine.dispose()
+
+
+def _measure(
+    bench: DayBench,
+    settings: Settings,
+    where: Servers,
+    engine: sa.Engine,
+    systems: list[str],
+    flows: list[DocumentFlow],
+    say: Callable[..., None],
+) -> dict[str, Any]:
+    made = [flow.document for flow in flows]
+    made += [answer for flow in flows for answers in flow.answers.values() for answer in answers]
+    addresses = sum(flow.addresses for flow in flows)
+    statuses = len(made) - len(flows)
+    deliveries = addresses + statuses
+    targets = {f"relay-{number}": _relay for number in range(bench.workers)}
+    supervisor = Supervisor(settings, {**targets, "notary": serve_notary})
+    supervisor.start()
+    try:
+        asyncio.run(until_taken(settings, bench.workers))
+        say(
+            "{packages} packages, {deliveries} deliveries …",
+            packages=len(made),
+            deliveries=deliveries,
+        )
+        pids = {**supervisor.process_ids(), "offices": os.getpid(), **where.pids}
+        spread_s = None if bench.minutes is None else bench.minutes * 60
+        offices = Offices(settings, systems, backlog=bench.backlog, spread_s=spread_s)
+        with Watch(pids) as watch:
+            began = time.perf_counter()
+            with asyncio.Runner(loop_factory=loop_factory()) as runner:
+                totals = runner.run(offices.day(flows))
+            say("all is confirmed; the ledger …")
+            entries = _sealed(engine)
+            sealed_s = time.perf_counter() - began
+            used = watch.figures(units=len(made))
+            grown = watch.grown_mib()
+            series = watch.series()
+    finally:
+        supervisor.stop()
+    counted = _counted(engine)
+    figures: dict[str, Any] = {
+        "packages_per_s": round(len(made) / sealed_s, 1),
+        "seconds": round(sealed_s, 2),
+        "confirmed_seconds": round(totals.seconds, 2),
+        "day_in_seconds": round(sealed_s / bench.scale, 1),
+        "scale": bench.scale,
+        "packages": len(made),
+        "documents": len(flows),
+        "statuses": statuses,
+        "deliveries": deliveries,
+        "deliveries_per_s": round(deliveries / sealed_s, 1),
+        "ledger_entries": entries,
+        "package_mib": round(sum(package.size_bytes for package in made) / 2**20, 1),
+        "way": totals.percentiles(),
+        "workers": bench.workers,
+        "examiners": bench.examiners,
+        "second_opinion": bench.second_opinion,
+        "backlog": bench.backlog,
+        "minutes": bench.minutes,
+        **used,
+        "grown_mib": grown,
+        "refused": counted["refused"],
+        "lost": max(deliveries - min(counted["confirmed"], totals.taken), 0),
+        "duplicated": counted["deliveries"] - deliveries + totals.again,
+        "series": series,
+    }
+    loads = bench.minutes is None and bench.workers >= (os.cpu_count() or 1)
+    figures["wrong"] = problems_in(figures, demands_load=loads)
+    return figures
+
+
+async def until_taken(settings: Settings, workers: int) -> None:
+    """Wait until all workers consume from the intake queue."""
+    async with connected(settings.amqp.url, name="axis bench, waits") as connection:
+        channel = await open_channel(connection, confirms=False)
+        until = time.monotonic() + START_S
+        while time.monotonic() < until:
+            seen = await channel.queue_declare(INTAKE_QUEUE, passive=True)
+            if (seen.consumer_count or 0) >= workers:
+                return
+            await asyncio.sleep(0.1)
+    raise TimeoutError("the workers do not take anything")
+
+
+def _sealed(engine: sa.Engine) -> int:
+    """Wait until a checkpoint covers every ledger entry; return the number of entries."""
+    until = time.monotonic() + SEALING_S
+    while time.monotonic() < until:
+        with transaction(engine) as connection:
+            waiting = connection.scalar(sa.text("select count(*) from ledger_inbox"))
+            size = connection.scalar(sa.text("select count(*) from ledger_entry")) or 0
+            shown = connection.scalar(sa.text("select max(size) from ledger_checkpoint")) or 0
+        if not waiting and shown >= size:
+            return int(size)
+        time.sleep(0.1)
+    raise TimeoutError(f"the notary left {waiting} entries without a place")
+
+
+def _counted(engine: sa.Engine) -> dict[str, int]:
+    with transaction(engine) as connection:
+        return {
+            name: int(connection.scalar(sa.text(f"select count(*) from {what}")) or 0)  # noqa: S608
+            for name, what in (
+                ("refused", "package where not accepted"),
+                ("deliveries", "delivery"),
+                ("confirmed", "delivery where state = 'confirmed'"),
+            )
+        }
+
+
+def _relay(settings: Settings) -> None:
+    from axis.workers.relay.run import work
+
+    work(settings)
+
+
+def loop_factory() -> type[asyncio.AbstractEventLoop] | None:
+    """Return uvloop's event loop where it is installed, else None for the default."""
+    try:
+        import uvloop
+    except ImportError:
+        return None
+    return uvloop.Loop

@@ -1,0 +1,205 @@
+"""Measures how the relay and common queries slow down as the database grows.
+
+Two databases on one server are compared, one with few generated documents and one with millions.
+The same load goes to each in turn, so that other work on the machine affects both alike. Neither is
+empty, because a query that finds nothing does not show what one with results costs.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from statistics import median
+from typing import Any, Final
+
+import sqlalchemy as sa
+
+from adapters.tools.bench.country import Country, country_of, packages, prepare_offices
+from adapters.tools.bench.millions import generate
+from adapters.tools.bench.percentiles import asked_ms
+from adapters.tools.bench.relay import SYSTEMS, losses
+from adapters.tools.bench.servers import Servers, installation
+from adapters.tools.bench.validity import problems_in
+from adapters.tools.bench.work import count, fill, work
+from axis.services.deliveries.mailbox import waiting
+from axis.services.search.trace.history import gather
+from axis.settings import RelaySettings, Settings
+from axis.store.engine import open_engine, reading
+from axis.store.retention import purgeable
+from axis.store.tables.delivery import PACKAGE
+from axis.trust.sign import Signer
+from axis.workers.serve.prepare import prepare
+
+#: Offices of the generated directory, in both databases.
+OFFICES: Final = 3400
+_PURGED: Final = 200  #: bodies that one step of a purge takes
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class GrowthBench:
+    """Parameters of a run."""
+
+    history: int  #: documents in the large database
+    few: int = 10_000  #: documents in the small database
+    docs: int = 3000  #: documents that the relay processes in each run
+    size_bytes: int = 5000  #: size of the attachment after Base64 encoding
+    workers: int = 2
+    pairs: int = 3
+    asked: int = 100  #: how often each query is run
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Place:
+    """One of the two databases, and the runs measured on it."""
+
+    settings: Settings
+    engine: sa.Engine
+    signer: Signer
+    runs: list[dict[str, Any]]
+
+
+def run(bench: GrowthBench, where: Servers, home: Path, say: Callable[..., None]) -> dict[str, Any]:
+    """Measure both databases in turn; ``ratio`` is the cost in the large one over the small one.
+
+    Raises:
+        AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
+            measurement.
+    """
+    country = country_of(SYSTEMS, SYSTEMS)
+    with (
+        _place(bench, where, home / "few", country, history=bench.few, say=say) as few,
+        _place(bench, where, home / "many", country, history=bench.history, say=say) as many,
+    ):
+        for pair in range(bench.pairs):
+            say("run {pair} of {pairs} …", pair=pair + 1, pairs=bench.pairs)
+            for place in (few, many):
+                place.runs.append(_relay(bench, where, place, country))
+        rows = {
+            name: {
+                **_middle(place.runs),
+                "peak_mib": place.runs[-1]["peak_mib"],
+                **_questions(place, bench.asked),
+            }
+            for name, place in (("few", few), ("many", many))
+        }
+        runs = [*few.runs, *many.runs]
+        return {
+            "history": bench.history,
+            "beside": bench.few,
+            "docs": bench.docs,
+            "pairs": bench.pairs,
+            **rows,
+            "ratio": _ratios(rows["few"], rows["many"]),
+            "lost": sum(result["lost"] for result in runs),
+            "duplicated": sum(result["duplicated"] for result in runs),
+            "refused": sum(result["refused"] for result in runs),
+            "wrong": [why for result in runs for why in problems_in(result, demands_load=False)],
+        }
+
+
+@contextmanager
+def _place(
+    bench: GrowthBench,
+    where: Servers,
+    home: Path,
+    country: Country,
+    *,
+    history: int,
+    say: Callable[..., None],
+) -> Iterator[_Place]:
+    with installation(
+        where,
+        home,
+        relay=RelaySettings(workers=bench.workers),
+        second_opinion=True,
+        systems=country.systems,
+    ) as settings:
+        prepare(settings)
+        engine = open_engine(settings.database_url)
+        try:
+            generate(engine, docs=history, offices=OFFICES, say=say)
+            signer = prepare_offices(engine, settings.path("certs"), country)
+            asyncio.run(fill(settings, (), country.systems))  # declares the queues that are counted
+            yield _Place(settings=settings, engine=engine, signer=signer, runs=[])
+        finally:
+            engine.dispose()
+
+
+def _relay(bench: GrowthBench, where: Servers, place: _Place, country: Country) -> dict[str, Any]:
+    settings, systems = place.settings, country.systems
+    made = packages(country, place.signer, count=bench.docs, size_bytes=bench.size_bytes)
+    before = asyncio.run(count(settings, place.engine, systems))
+    asyncio.run(fill(settings, made, systems))
+    worked = work(settings, bench.docs, where)
+    # Both databases share the queues: subtract what was in them before this run.
+    done = asyncio.run(count(settings, place.engine, systems)).since(before)
+    return {
+        "seconds": worked.seconds,
+        "docs_per_s": round(bench.docs / worked.seconds, 1),
+        **worked.used,
+        **losses(done, packages=bench.docs, deliveries=bench.docs),
+    }
+
+
+def _middle(runs: list[dict[str, Any]]) -> dict[str, Any]:
+    names = runs[0]["cpu_ms"]
+    return {
+        "docs_per_s": median(result["docs_per_s"] for result in runs),
+        "runs": [result["docs_per_s"] for result in runs],
+        "cpu_ms": {name: median(result["cpu_ms"][name] for result in runs) for name in names},
+        "written_mib": median(result["written_mib"] for result in runs),
+    }
+
+
+def _questions(place: _Place, asked: int) -> dict[str, float]:
+    """Return the median duration of common queries, in milliseconds."""
+    engine = place.engine
+    now = datetime.now(UTC)
+    with reading(engine) as connection:
+        oldest: datetime | None = connection.scalar(sa.select(sa.func.min(PACKAGE.c.decided_at)))
+        # Half of the documents are old enough to be purged; a search for few would cost more.
+        before = now - (now - (oldest or now)) / 2
+        system = connection.scalar(
+            sa.text(
+                "select system_id from delivery where state = 'routed'"
+                " group by system_id order by count(*) desc limit 1"
+            )
+        )
+        package_ids = list(
+            connection.scalars(
+                sa.text(
+                    "select id from package where accepted and decided_at < :yesterday"
+                    " order by digest limit :asked"
+                ),
+                {"asked": asked, "yesterday": now - timedelta(days=1)},
+            )
+        )
+
+    def purge(_: int) -> None:
+        with reading(engine) as connection:
+            purgeable(connection, kind="document", accepted=True, before=before, limit=_PURGED)
+
+    return {
+        "mailbox_ms": asked_ms(lambda _: waiting(engine, system or "", limit=100), asked)["p50_ms"],
+        "trace_ms": asked_ms(
+            lambda n: gather(engine, str(package_ids[n % len(package_ids)])), asked
+        )["p50_ms"],
+        "purge_step_ms": asked_ms(purge, asked)["p50_ms"],
+    }
+
+
+def _ratios(few: dict[str, Any], many: dict[str, Any]) -> dict[str, float]:
+    """Return the cost in the large database over the small one: above 1 is slower."""
+    costs = {
+        "cpu_ms": sum(many["cpu_ms"].values()) / max(sum(few["cpu_ms"].values()), 1e-9),
+        "seconds": few["docs_per_s"] / many["docs_per_s"],
+    }
+    costs |= {
+        name: many[name] / max(few[name], 1e-9)
+        for name in ("written_mib", "mailbox_ms", "trace_ms", "purge_step_ms")
+    }
+    return {name: round(value, 3) for name, value in costs.items()}

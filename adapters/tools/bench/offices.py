@@ -1,0 +1,236 @@
+"""Simulates all offices of a measurement in one process: send, fetch, confirm and answer.
+
+For each delivery this process does what an API of the axis does: it reads the bytes and checks
+their digest, records the fetch and the confirmation, and submits the answers.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections import deque
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from functools import partial
+from typing import Final
+from uuid import UUID
+
+import aiormq
+import sqlalchemy as sa
+from aiormq.abc import DeliveredMessage
+
+from adapters.tools.bench.packages import DocumentFlow, StoredPackage
+from adapters.tools.bench.percentiles import spread_ms
+from axis.broker.connection import connected, open_channel
+from axis.broker.notices import DeliveryNotice, IntakeNotice, encode_notice, parse_notice
+from axis.broker.publisher import Publisher
+from axis.broker.topology import INTAKE_QUEUE, declare_system_queues, system_queue
+from axis.delivery.lanes import Lane
+from axis.delivery.states import Event
+from axis.errors import AxisError
+from axis.services.deliveries.mailbox_batch import StepRequest, take_steps
+from axis.services.installation.resources import open_sealer
+from axis.settings import Settings
+from axis.store.bodies import DiskBodies
+from axis.store.engine import open_engine
+
+#: Give up when no delivery has arrived for this long.
+SILENCE_S: Final = 120.0
+_WINDOW: Final = 400
+_BATCH: Final = 250
+_PREFETCH: Final = 1000
+
+
+@dataclass(slots=True)
+class Totals:
+    """Totals of what the offices did."""
+
+    taken: int = 0  #: deliveries that were fetched and confirmed
+    again: int = 0  #: duplicate notices
+    answers: int = 0  #: submitted statuses
+    seconds: float = 0.0  #: from the first submission to the last confirmation
+    document_s: list[float] = field(
+        default_factory=list
+    )  #: from submission to confirmation, for each delivery
+    status_s: list[float] = field(default_factory=list)
+
+    def percentiles(self) -> dict[str, dict[str, float]]:
+        """Return median and 99th percentile of the time to confirmation, in milliseconds."""
+        return {"document": spread_ms(self.document_s), "status": spread_ms(self.status_s)}
+
+
+class Offices:
+    """All sending and receiving offices."""
+
+    def __init__(
+        self,
+        settings: Settings,
+        systems: Iterable[str],
+        *,
+        backlog: int,
+        spread_s: float | None = None,
+    ) -> None:
+        """Open the database and the body store.
+
+        Args:
+            settings: settings of the installation.
+            systems: ids of the systems whose queues are consumed.
+            backlog: maximum number of documents in flight.
+            spread_s: seconds over which to spread the documents; None: as fast as possible.
+        """
+        self._spread_s = spread_s
+        self._settings = settings
+        self._systems = list(systems)
+        self._engine: sa.Engine = open_engine(settings.database_url)
+        self._bodies = DiskBodies(settings.path(settings.bodies.path))
+        self._sealer = open_sealer(settings)
+        self._backlog = asyncio.Semaphore(backlog)
+        self._burst = max(1, min(_WINDOW, backlog // 4))
+        self._inbox: deque[tuple[str, DeliveredMessage]] = deque()
+        self._arrived = asyncio.Event()
+        self._sent: dict[UUID, float] = {}
+        self._left: dict[UUID, int] = {}  #: deliveries of a document that are not confirmed yet
+        self._answers: dict[tuple[UUID, str], list[StoredPackage]] = {}  #: by document and address
+        self._follow_ups: dict[
+            UUID, list[StoredPackage]
+        ] = {}  #: answers to send when a status was confirmed
+        self._seen: set[UUID] = set()
+        self.totals = Totals()
+
+    async def day(self, flows: Sequence[DocumentFlow]) -> Totals:
+        """Send all documents; fetch, confirm and answer until everything is confirmed.
+
+        Raises:
+            TimeoutError: nothing arrived for two minutes.
+        """
+        expected = sum(
+            flow.addresses + sum(len(answers) for answers in flow.answers.values())
+            for flow in flows
+        )
+        self._loop = asyncio.get_running_loop()
+        url = self._settings.amqp.url
+        async with (
+            connected(url, name="axis bench, takes") as taking,
+            connected(url, name="axis bench, sends") as sending,
+        ):
+            channel = await open_channel(sending, confirms=True)
+            await declare_system_queues(channel, self._systems)
+            publisher = Publisher(channel, window=_WINDOW, timeout_s=60)
+            took = await open_channel(taking, confirms=False)
+            await took.basic_qos(prefetch_count=_PREFETCH)
+            for system in self._systems:
+                for lane in Lane:
+                    receive = partial(self._receive, system)
+                    await took.basic_consume(system_queue(system, lane), receive)
+            began = time.perf_counter()
+            feeding = asyncio.create_task(self._send(flows, publisher))
+            try:
+                while self.totals.taken < expected:
+                    batch = await self._batch()
+                    answers = await asyncio.to_thread(self._take, batch)
+                    await took.basic_ack(batch[-1][1].delivery_tag or 0, multiple=True)
+                    await self._publish(publisher, answers)
+                    if feeding.done():
+                        feeding.result()
+                self.totals.seconds = time.perf_counter() - began
+            finally:
+                feeding.cancel()
+                await asyncio.gather(feeding, return_exceptions=True)
+                self._engine.dispose()
+        return self.totals
+
+    async def _send(self, flows: Sequence[DocumentFlow], publisher: Publisher) -> None:
+        began = self._loop.time()
+        burst = self._burst if self._spread_s is None else 1
+        for start in range(0, len(flows), burst):
+            if self._spread_s is not None:
+                due = began + self._spread_s * start / len(flows)
+                await asyncio.sleep(max(0.0, due - self._loop.time()))
+            batch = flows[start : start + burst]
+            for flow in batch:
+                await self._backlog.acquire()
+                document = flow.document
+                self._left[document.package_id] = flow.addresses
+                for code, answers in flow.answers.items():
+                    self._answers[document.package_id, code] = answers
+            await self._publish(publisher, [flow.document for flow in batch])
+
+    async def _publish(self, publisher: Publisher, packages: Sequence[StoredPackage]) -> None:
+        now, mark = datetime.now(UTC), time.perf_counter()
+        messages = []
+        for package in packages:
+            self._sent[package.package_id] = mark
+            notice = IntakeNotice(
+                package_id=package.package_id,
+                system_id=package.system_id,
+                digest=package.digest,
+                size_bytes=package.size_bytes,
+                door="bench",
+                received_at=now,
+            )
+            messages.append(("", INTAKE_QUEUE, encode_notice(notice)))
+        for failure in await publisher.publish_all(messages):
+            if failure is not None:
+                raise failure
+
+    async def _receive(self, system: str, message: DeliveredMessage) -> None:
+        if isinstance(message.delivery, aiormq.spec.Basic.Deliver):
+            self._inbox.append((system, message))
+            self._arrived.set()
+
+    async def _batch(self) -> list[tuple[str, DeliveredMessage]]:
+        if not self._inbox:
+            self._arrived.clear()
+            async with asyncio.timeout(SILENCE_S):
+                await self._arrived.wait()
+        return [self._inbox.popleft() for _ in range(min(len(self._inbox), _BATCH))]
+
+    def _take(self, batch: Sequence[tuple[str, DeliveredMessage]]) -> list[StoredPackage]:
+        """Fetch, check and confirm a batch; return the answers to submit. Runs in a thread."""
+        notices: list[tuple[str, DeliveryNotice]] = []
+        for system, message in batch:
+            notice = parse_notice(message.body, queue=system)
+            assert isinstance(notice, DeliveryNotice)  # noqa: S101  nothing else is in these queues
+            if notice.delivery_id in self._seen:
+                self.totals.again += 1
+            else:
+                self._seen.add(notice.delivery_id)
+                notices.append((system, notice))
+        self._step(notices, Event.FETCH)
+        for digest in {notice.digest for _, notice in notices}:
+            self._bodies.check(bytes.fromhex(digest))
+        self._step(notices, Event.CONFIRM)
+        return [made for _, notice in notices for made in self._after(notice)]
+
+    def _step(self, notices: Sequence[tuple[str, DeliveryNotice]], step: Event) -> None:
+        orders = [
+            StepRequest(delivery_id=notice.delivery_id, system_id=system, step=step)
+            for system, notice in notices
+        ]
+        for answer in take_steps(self._engine, self._sealer, orders, now=datetime.now(UTC)):
+            if isinstance(answer, AxisError):
+                raise answer
+
+    def _after(self, notice: DeliveryNotice) -> list[StoredPackage]:
+        """Record a confirmed delivery; return the answer of its office, if any."""
+        package_id = notice.package_id
+        took = time.perf_counter() - self._sent[package_id]
+        self.totals.taken += 1
+        if package_id in self._left:
+            self.totals.document_s.append(took)
+            self._left[package_id] -= 1
+            if not self._left[package_id]:
+                del self._left[package_id]
+                self._loop.call_soon_threadsafe(self._backlog.release)
+            answers = self._answers.pop((package_id, notice.address), [])
+        else:
+            self.totals.status_s.append(took)
+            answers = self._follow_ups.pop(package_id, [])
+        if not answers:
+            return []
+        now, *later = answers
+        if later:
+            self._follow_ups[now.package_id] = later
+        self.totals.answers += 1
+        return [now]

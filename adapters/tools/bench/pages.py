@@ -1,0 +1,111 @@
+"""Measures how long the pages of the web console take.
+
+A separate gateway is started, and a signed-in user requests the pages over HTTP. The time runs from
+the first byte of the request to the last byte of the response, on the same machine; images, styles
+and scripts are not fetched.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Any, Final
+
+import httpx
+import sqlalchemy as sa
+
+from adapters.processes import serve_gateway
+from axis.operations.embedded.ports import free_ports
+from axis.services.accounts.console_accounts import Kind, open_openid_account
+from axis.services.accounts.sessions import Terms, begin_session
+from axis.services.reports.statistics.counting import hour_of
+from axis.settings import AmqpSettings, DatabaseSettings, GatewaySettings, Settings
+from axis.store.engine import transaction
+from axis.store.statistics import count_hour
+from axis.workers.serve.prepare import prepare
+from axis.workers.serve.supervise import Supervisor
+
+#: Time limit for the first answer of the gateway.
+START_S: Final = 60.0
+#: Days for which the hourly statistics are computed, as the scheduler does in operation.
+_DAYS: Final = 2
+_NAME: Final = "bench"
+_LONG: Final = Terms(idle=timedelta(hours=1), whole=timedelta(hours=1))
+
+
+def measure_pages(
+    engine: sa.Engine,
+    home: Path,
+    paths: Mapping[str, Callable[[int], str]],
+    *,
+    asked: int,
+    measure: Callable[[Callable[[int], object], int], Mapping[str, float]],
+    say: Callable[..., None],
+) -> dict[str, Any]:
+    """Return the percentiles of each page; ``wrong`` lists pages that were not served.
+
+    Args:
+        engine: the database with the documents.
+        home: folder for keys and settings.
+        paths: name of a page → function that returns path and query below ``/console`` for the
+            n-th request.
+        asked: number of requests for each page.
+        measure: calls a function that often and returns percentiles in milliseconds.
+        say: reports progress.
+
+    Raises:
+        TimeoutError: the gateway did not answer.
+    """
+    now = datetime.now(UTC)
+    settings = Settings(
+        home=str(home),
+        database=DatabaseSettings(url=engine.url.render_as_string(hide_password=False)),
+        amqp=AmqpSettings(url="amqp://nobody:nobody@127.0.0.1:1/"),  # pages need no broker
+        gateway=GatewaySettings(port=free_ports(1)[0], rate="100000000/minute"),
+    )
+    prepare(settings)
+    say("counting the hours of {days} days …", days=_DAYS)
+    hour = hour_of(now)
+    with transaction(engine) as connection:
+        for back in range(_DAYS * 24):
+            count_hour(connection, hour - timedelta(hours=back), now=now)
+        open_openid_account(connection, _NAME, Kind.OPERATOR, office_id=None, by=_NAME, now=now)
+    secret = begin_session(engine, _NAME, terms=_LONG, now=now)
+    supervisor = Supervisor(settings, {"gateway": serve_gateway})
+    supervisor.start()
+    try:
+        with httpx.Client(
+            base_url=f"http://127.0.0.1:{settings.gateway.port}/console",
+            cookies={"axis-console": secret},
+            timeout=START_S,
+            trust_env=False,
+        ) as client:
+            _await_gateway(client)
+            wrong: list[str] = []
+            figures: dict[str, Any] = {}
+            for name, path in paths.items():
+                say("asking for the page: {name}", name=name)
+
+                def ask(number: int, name: str = name, path: Callable[[int], str] = path) -> None:
+                    answer = client.get(path(number))
+                    if answer.status_code != httpx.codes.OK:
+                        wrong.append(f"page {name}: {answer.status_code} {answer.url}")
+
+                figures[f"page, {name}"] = measure(ask, asked)
+            return figures | ({"wrong": wrong[:10]} if wrong else {})
+    finally:
+        supervisor.stop()
+
+
+def _await_gateway(client: httpx.Client) -> None:
+    until = time.monotonic() + START_S
+    while True:
+        try:
+            client.get("/signin")
+            return
+        except httpx.TransportError:
+            if time.monotonic() > until:
+                raise TimeoutError("the gateway does not answer") from None
+            time.sleep(0.1)

@@ -1,0 +1,118 @@
+"""Runs a gateway, a relay and a notary for a measurement over HTTP."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from adapters.processes import serve_gateway
+from adapters.tools.bench.country import SENDER_SYSTEM, Country, prepare_offices
+from adapters.tools.bench.http import open_client
+from adapters.tools.bench.servers import Servers, installation
+from adapters.tools.country import issue_tokens
+from axis.directory.values import ReceivesBy
+from axis.operations.embedded.ports import free_ports
+from axis.settings import GatewaySettings, RelaySettings, Settings
+from axis.store.engine import open_engine
+from axis.trust.sign import Signer
+from axis.workers.serve.prepare import prepare
+from axis.workers.serve.processes import serve_notary
+from axis.workers.serve.supervise import Supervisor
+
+#: Time limit for the first answer of the gateway.
+START_S: Final = 30.0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Serving:
+    """An installation whose processes run."""
+
+    settings: Settings
+    country: Country
+    signer: Signer  #: signs for the sender
+    tokens: dict[str, str]  #: by system; the sender's is that of :data:`SENDER_SYSTEM`
+    supervisor: Supervisor
+
+    async def until_ready(self) -> None:
+        """Wait until the gateway answers and judges packages (422 for one that is not edXML)."""
+        gateway, until = self.settings.gateway, time.monotonic() + START_S
+        while True:
+            try:
+                client = await open_client(gateway.host, gateway.port, self.tokens[SENDER_SYSTEM])
+                reply = await client.ask("POST", "/v1/packages", b"<ready/>")
+                client.close()
+                if reply.status == 422:
+                    return
+            except OSError:
+                pass
+            if time.monotonic() > until:
+                raise TimeoutError("the gateway does not answer")
+            await asyncio.sleep(0.1)
+
+
+@contextmanager
+def serving(
+    where: Servers, home: Path, country: Country, *, examiners: int = 0, scheduler: bool = False
+) -> Iterator[Serving]:
+    """Run an axis whose offices poll over HTTP; it may not answer yet when the block begins.
+
+    Args:
+        where: the servers to use.
+        home: folder of the installation.
+        country: the offices and their systems.
+        examiners: validation processes of the relay; 0: it validates itself.
+        scheduler: run the scheduler too, as a long run needs and a short one would notice.
+
+    Raises:
+        AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
+            measurement.
+    """
+    relay = RelaySettings(workers=1, examiners=examiners)
+    with installation(
+        where, home, relay=relay, second_opinion=True, systems=country.systems
+    ) as given:
+        gateway = GatewaySettings(
+            port=free_ports(1)[0], rate="100000000/minute", quota="100000000/day"
+        )
+        settings = msgspec.structs.replace(given, gateway=gateway)
+        prepare(settings)
+        engine = open_engine(settings.database_url)
+        signer = prepare_offices(
+            engine, settings.path("certs"), country, receives_by=ReceivesBy.POLL
+        )
+        tokens = issue_tokens(engine, settings, [SENDER_SYSTEM, *country.systems])
+        engine.dispose()
+        processes = {"relay-0": _relay, "notary": serve_notary, "gateway": serve_gateway}
+        if scheduler:
+            processes["clock"] = _clock
+        supervisor = Supervisor(settings, processes)
+        supervisor.start()
+        try:
+            yield Serving(
+                settings=settings,
+                country=country,
+                signer=signer,
+                tokens=tokens,
+                supervisor=supervisor,
+            )
+        finally:
+            supervisor.stop()
+
+
+def _relay(settings: Settings) -> None:
+    from axis.workers.relay.run import work
+
+    work(settings)
+
+
+def _clock(settings: Settings) -> None:
+    from axis.workers.scheduler.process import work
+
+    work(settings)

@@ -1,0 +1,51 @@
+"""A minimal TCP load balancer: forwards each connection to the first server that accepts it.
+
+``python -m adapters.tools.chaos.balancer PORT HOST:PORT …`` runs on each simulated machine in place
+of the HAProxy of a real installation: see ``deploy/cluster/haproxy.cfg``.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from contextlib import suppress
+from typing import Final
+
+_CONNECT_S: Final = 1.0
+_PIECE: Final = 65536
+
+
+async def balance(port: int, servers: list[tuple[str, int]]) -> None:
+    """Listen on loopback and forward connections until cancelled."""
+
+    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        for host, there in servers:
+            try:
+                async with asyncio.timeout(_CONNECT_S):
+                    far_reader, far_writer = await asyncio.open_connection(host, there)
+            except (OSError, TimeoutError):
+                continue
+            await asyncio.gather(_pump(reader, far_writer), _pump(far_reader, writer))
+            break
+        writer.transport.abort()
+
+    server = await asyncio.start_server(serve, "127.0.0.1", port)
+    await server.serve_forever()
+
+
+async def _pump(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    with suppress(OSError):
+        while piece := await reader.read(_PIECE):
+            writer.write(piece)
+            await writer.drain()
+    writer.transport.abort()
+
+
+def main(words: list[str]) -> None:
+    """Run the balancer with command line arguments: the port, then the servers as HOST:PORT."""
+    servers = [(host, int(port)) for host, _, port in (word.partition(":") for word in words[1:])]
+    asyncio.run(balance(int(words[0]), servers))
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])

@@ -1,0 +1,324 @@
+"""A high-availability installation on three simulated machines.
+
+Each machine runs a RabbitMQ node, a PostgreSQL server (one is the primary) and a Swift node. Two
+machines also run a gateway, a relay, a courier, a notary and a clock; one notary and one clock are
+active, the others stand by. All run as separate processes in the network namespace of their
+machine.
+"""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from time import monotonic, sleep
+from typing import Final
+
+import msgspec
+
+from adapters.tools.chaos.endpoint import Endpoint
+from adapters.tools.chaos.errors import ClusterError
+from adapters.tools.chaos.installation import SERVED, Installation, prepare_offices
+from adapters.tools.chaos.network import OUTSIDE, Machine, Network
+from adapters.tools.chaos.nodes import USER, PostgreSQLNode, RabbitMQNode, new_secret, until
+from adapters.tools.chaos.reform import Reform
+from adapters.tools.chaos.units import Units
+from adapters.tools.servers.swift import PrivateSwift
+from axis.operations.embedded.errors import ServerCommandError
+from axis.sections import BodiesSettings, MetricSettings
+from axis.settings import (
+    AmqpSettings,
+    ClockSettings,
+    CourierSettings,
+    DatabaseSettings,
+    GatewaySettings,
+    RelaySettings,
+    Settings,
+)
+from axis.store.engine import open_engine
+from axis.workers.serve.prepare import prepare
+
+NAMES: Final = ("m1", "m2", "m3")
+#: Machines with processes of the axis; the third one only gives the servers a majority.
+WORKING: Final = ("m1", "m2")
+PROCESSES: Final = ("gateway", "relay", "courier", "notary", "clock")
+GATEWAY_PORT: Final = 8080
+_SWIFT_PORT: Final = 6208
+_BALANCER_PORT: Final = 6300
+_BUCKET: Final = "axis"
+
+
+@dataclass(slots=True, kw_only=True)
+class Cluster(Installation):
+    """The three machines with their servers and processes."""
+
+    home: Path
+    network: Network
+    rabbitmq: dict[str, RabbitMQNode]
+    postgresql: dict[str, PostgreSQLNode]
+    swift: dict[str, PrivateSwift]
+    units: dict[str, Units]
+    primary: str  #: machine of the PostgreSQL primary
+
+    def machine(self, name: str) -> Machine:
+        """Return the machine with this name."""
+        return self.network.machines[name]
+
+    @property
+    def standbys(self) -> list[str]:
+        """The machines whose PostgreSQL is a standby."""
+        return [name for name in NAMES if name != self.primary]
+
+    def is_whole(self) -> bool:
+        """Return whether all servers run, are joined to the cluster and replicate."""
+        try:
+            # The most expensive check is last: each call of rabbitmqctl starts an Erlang VM.
+            return (
+                all(node.is_ready() for node in self.rabbitmq.values())
+                and all(node.is_answering() for node in self.swift.values())
+                and self.postgresql[self.primary].streaming() >= set(self.standbys)
+                and self.rabbitmq[self.primary].running_nodes() == len(NAMES)
+            )
+        except ClusterError:
+            return False
+
+    def await_whole(self) -> float:
+        """Wait until the cluster is whole again; return how long that took, in seconds.
+
+        Raises:
+            ClusterError: it is not whole after two minutes.
+        """
+        began = monotonic()
+        until(self.is_whole, "the cluster", self.machine(self.primary))
+        return monotonic() - began
+
+    def fail_over(self) -> str:
+        """Promote the most advanced standby and let the other follow it; return its machine.
+
+        For a primary that is lost for good: see the procedure in ``docs/operate/cluster.md``.
+        """
+        # 1. The most advanced standby has every answered COMMIT: each waited for one of the two.
+        candidates = [name for name in self.standbys if self.postgresql[name].is_running]
+        promoted = max(candidates, key=lambda name: self.postgresql[name].received())
+        # 2. It becomes the primary, and requires no synchronous copy until a standby follows it.
+        self.postgresql[promoted].promote()
+        self.postgresql[promoted].demand_copies([])
+        self.primary = promoted
+        # 3. The other standby follows it, and each COMMIT is on two machines again.
+        for name in candidates:
+            if name != promoted:
+                self.postgresql[name].turn_to(self.postgresql[promoted])
+                until(
+                    lambda name=name: name in self.postgresql[promoted].streaming(),  # type: ignore[misc]
+                    "the other standby",
+                    self.machine(name),
+                )
+        self.demand_copies()
+        return promoted
+
+    def rejoin(self, name: str) -> None:
+        """Make a former primary a standby, with a new copy of the data."""
+        node = self.postgresql[name]
+        node.kill()
+        node.follow(self.postgresql[self.primary])
+        node.start()
+        until(node.is_ready, "PostgreSQL", node.machine)
+
+    def demand_copies(self) -> None:
+        """Make each COMMIT wait until one of the two standbys has it."""
+        following = [self.postgresql[name] for name in self.standbys]
+        self.postgresql[self.primary].demand_copies(following)
+
+
+@contextmanager
+def running_cluster(home: Path) -> Iterator[Cluster]:
+    """Create the cluster and start everything; remove it at the end of the block.
+
+    Raises:
+        AxisError: ``chaos.no-network``: network namespaces cannot be created here.
+        NoRabbitMQError, NoPostgreSQLError, NoSwiftError: the server is not installed.
+        ClusterError: a server does not start.
+    """
+    home.chmod(0o755)  # the account of PostgreSQL must be able to enter it
+    with ExitStack() as stack:
+        network = stack.enter_context(Network(NAMES))
+        machines = list(network.machines.values())
+        cookie, password = new_secret(), new_secret()
+        rabbitmq = {
+            machine.name: RabbitMQNode(
+                machine, home / machine.name / "rabbitmq", machines, cookie, password
+            )
+            for machine in machines
+        }
+        postgresql = {
+            machine.name: PostgreSQLNode(machine, home / machine.name / "postgresql", password)
+            for machine in machines
+        }
+        swift = {
+            machine.name: PrivateSwift(
+                home / machine.name / "swift",
+                address=machine.address,
+                nodes=[peer.address for peer in machines],
+                before=machine.run(),
+            )
+            for machine in machines
+        }
+        for nodes in (rabbitmq, postgresql, swift):
+            for node in nodes.values():
+                stack.callback(node.kill)
+        primary = NAMES[0]
+        # The first start of each server uses a whole core, so the kinds start one after the other.
+        for rabbit in rabbitmq.values():
+            rabbit.start()
+        postgresql[primary].initialise()
+        postgresql[primary].start()
+        until(postgresql[primary].is_ready, "PostgreSQL", machines[0])
+        for name in NAMES[1:]:
+            postgresql[name].follow(postgresql[primary])
+            postgresql[name].start()
+        for object_store in swift.values():
+            object_store.start()
+        postgresql[primary].execute("create database axis")
+        until(partial(_has_bucket, swift[primary]), "Swift", machines[0])
+        until(lambda: all(node.is_ready() for node in rabbitmq.values()), "RabbitMQ", machines[0])
+        settings = _settings(network, password, home / "outside")
+        _balance(stack, network, home / "outside")
+        endpoint = Endpoint(home / "endpoint", 8443, host=OUTSIDE)
+        settings = msgspec.structs.replace(
+            settings,
+            courier=msgspec.structs.replace(settings.courier, ca=str(endpoint.certificate)),
+        )
+        swift[primary].write_credentials(settings.path("s3.credentials"))
+        prepare(settings)
+        engine = open_engine(settings.database_url, pool_size=10)
+        stack.callback(engine.dispose)
+        signer, tokens = prepare_offices(engine, settings, endpoint)
+        units = {}
+        for name in WORKING:
+            units[name] = _units(network, name, settings)
+            stack.callback(units[name].close)
+        cluster = Cluster(
+            settings=settings,
+            signer=signer,
+            engine=engine,
+            gateways=tuple(
+                f"http://{network.machines[name].address}:{GATEWAY_PORT}" for name in WORKING
+            ),
+            tokens=tokens,
+            reform=Reform(SERVED),
+            endpoint=endpoint,
+            home=home,
+            network=network,
+            rabbitmq=rabbitmq,
+            postgresql=postgresql,
+            swift=swift,
+            units=units,
+            primary=primary,
+        )
+        cluster.demand_copies()
+        cluster.await_whole()
+        for unit in units.values():
+            unit.start()
+        yield cluster
+
+
+def _has_bucket(server: PrivateSwift) -> bool:
+    try:
+        server.create_bucket(_BUCKET)
+    except ServerCommandError:
+        return False
+    return True
+
+
+def _settings(network: Network, password: str, home: Path) -> Settings:
+    """Return the settings that all machines share; each adds its own folder and addresses."""
+    home.mkdir(parents=True)
+    addresses = [machine.address for machine in network.machines.values()]
+    hosts = "&".join(f"host={address}:5432" for address in addresses)
+    # With these options a server that vanished is noticed within seconds, not minutes.
+    patience = (
+        "target_session_attrs=read-write&connect_timeout=2&tcp_user_timeout=6000"
+        "&keepalives_idle=3&keepalives_interval=1&keepalives_count=3"
+    )
+    return Settings(
+        home=str(home),
+        database=DatabaseSettings(url=f"postgresql://{USER}:{password}@/axis?{hosts}&{patience}"),
+        amqp=AmqpSettings(url=_amqp(addresses, password), publish_timeout_s=5),
+        bodies=BodiesSettings(
+            url=f"s3://{_BUCKET}/bodies",
+            endpoint=f"http://127.0.0.1:{_BALANCER_PORT}",
+            credentials="s3.credentials",
+            timeout_s=10,
+        ),
+        relay=RelaySettings(batch=50),
+        gateway=GatewaySettings(port=GATEWAY_PORT, rate="1000000/minute"),
+        metrics=MetricSettings(port=0),
+        courier=CourierSettings(
+            allow=(f"{OUTSIDE}/32",), lease_s=5, retry_first_s=1, retry_most_s=5
+        ),
+        clock=ClockSettings(
+            interval_s=1,
+            untold_after_s=4,
+            unanswered_after_s=20,
+            retry_first_s=1,
+            retry_most_s=5,
+            tries=1000,
+        ),
+    )
+
+
+def _amqp(addresses: list[str], password: str) -> str:
+    hosts = ",".join(f"{address}:5672" for address in addresses)
+    return f"amqp://{USER}:{password}@{hosts}/?heartbeat=6"
+
+
+def _units(network: Network, name: str, outside: Settings) -> Units:
+    """Copy the shared keys and certificates to a machine and write its own settings."""
+    machine = network.machines[name]
+    home = Path(outside.home).parent / name / "axis"
+    shutil.copytree(outside.home, home)
+    # The servers of this machine come first; others are used only if these do not answer.
+    addresses = [
+        machine.address,
+        *(other.address for other in network.machines.values() if other is not machine),
+    ]
+    password = outside.amqp.url.split(":")[2].partition("@")[0]
+    settings = msgspec.structs.replace(
+        outside,
+        home=str(home),
+        amqp=msgspec.structs.replace(outside.amqp, url=_amqp(addresses, password)),
+        gateway=msgspec.structs.replace(outside.gateway, host=machine.address),
+    )
+    written = home / "axis.toml"
+    written.touch(mode=0o600)
+    written.write_bytes(msgspec.toml.encode(settings))
+    return Units(machine, home, PROCESSES, {"balancer": _balancer(addresses)})
+
+
+def _balancer(addresses: list[str]) -> tuple[str, ...]:
+    servers = (f"{address}:{_SWIFT_PORT}" for address in addresses)
+    return ("-m", "adapters.tools.chaos.balancer", str(_BALANCER_PORT), *servers)
+
+
+def _balance(stack: ExitStack, network: Network, home: Path) -> None:
+    """Start a balancer outside the cluster: the simulated offices also read the body store."""
+    outside = Outside()
+    beside = {"balancer": _balancer([machine.address for machine in network.machines.values()])}
+    units = Units(outside, home, (), beside)
+    stack.callback(units.close)
+    units.start()
+    sleep(1)
+
+
+class Outside(Machine):
+    """The host of the simulated offices: the network namespace of this process."""
+
+    def __init__(self) -> None:
+        super().__init__("outside", OUTSIDE, "", "")
+
+    def run(self, *argv: str) -> list[str]:
+        """Return the command unchanged: it runs in the namespace of this process."""
+        return list(argv)

@@ -1,0 +1,271 @@
+"""Runs each fault on a cluster under load; reports losses, duplicates and recovery times."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import asdict, dataclass, field
+from itertools import pairwise
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+
+from adapters.tools.chaos.cluster import WORKING, Cluster, running_cluster
+from adapters.tools.chaos.cluster_faults import FAULTS
+from adapters.tools.chaos.errors import ClusterError
+from adapters.tools.chaos.installation import SYSTEMS
+from adapters.tools.chaos.nodes import until
+from adapters.tools.chaos.offices import Offices
+from adapters.tools.chaos.soak import HEALING_S, Report, count_set_aside, count_unfinished, evaluate
+from adapters.tools.chaos.units import SOURCE
+from axis.services.ledger.signing import folder_of
+from axis.store.checkpoints import last_checkpoint
+from axis.store.engine import transaction
+from axis.store.ledger import latest_log
+
+#: How long the cluster works with the fault before it is repaired.
+WITHOUT_S: Final = 10.0
+#: A document that was sent after a fault must arrive within this time.
+RECOVER_S: Final = 120.0
+_LOOK_S: Final = 0.1
+
+
+@dataclass(slots=True, kw_only=True)
+class FaultOutcome:
+    """The effect of one fault on the delivery of documents."""
+
+    fault: str
+    happened: bool
+    recovered_s: (
+        float | None
+    )  #: until a document that was sent after the fault arrived; None: never
+    stalled_s: float  #: longest time without an arrival, from the fault to full recovery
+    whole_s: float  #: from the start of the repair until the cluster was whole
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the outcome as a JSON object."""
+        return {
+            ("mishap" if name == "fault" else name): value for name, value in asdict(self).items()
+        }
+
+
+@dataclass(slots=True)
+class DrillReport(Report):
+    """The results of a run."""
+
+    outcomes: list[FaultOutcome] = field(default_factory=list)
+    wanted: tuple[str, ...] = tuple(FAULTS)
+
+    @property
+    def verdict(self) -> str:
+        """PASS, FAIL, or INVALID if a fault did not really happen."""
+        if self.wrong:
+            return "FAIL"
+        happened = {outcome.fault for outcome in self.outcomes if outcome.happened}
+        return "INVALID" if set(self.wanted) - happened else "PASS"
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the report as a JSON object."""
+        return {
+            "verdict": self.verdict,
+            "seed": self.seed,
+            "minutes": round(self.minutes, 1),
+            **self.figures,
+            "mishaps": [outcome.to_json() for outcome in self.outcomes],
+            "wrong": self.wrong[:50],
+        }
+
+
+class Arrivals:
+    """Records when documents arrive at the offices, to a tenth of a second."""
+
+    def __init__(self, offices: Offices) -> None:
+        self._truth = offices.truth
+        self._count = 0
+        self._times = [time.monotonic()]
+
+    async def watch(self) -> None:
+        """Check for arrivals until cancelled."""
+        while True:
+            self.look()
+            await asyncio.sleep(_LOOK_S)
+
+    def look(self) -> None:
+        """Record the time if something has arrived since the last call."""
+        count = self._truth.kept.total()
+        if count != self._count:
+            self._count = count
+            self._times.append(time.monotonic())
+
+    def longest_pause(self, since: float, until: float) -> float:
+        """Return the longest time without an arrival between two times, in seconds."""
+        within = [since, *(arrival for arrival in self._times if since < arrival < until), until]
+        return max(later - before for before, later in pairwise(within))
+
+    def has_arrived(self, digests: set[bytes]) -> bool:
+        """Return whether one of these packages has arrived at an office."""
+        return any(digest in digests for _, digest in list(self._truth.kept))
+
+
+def drill(
+    home: Path,
+    *,
+    rate: float,
+    seed: int,
+    faults: Sequence[str] = tuple(FAULTS),
+    without_s: float = WITHOUT_S,
+    say: Callable[[str], None] = lambda _line: None,
+) -> DrillReport:
+    """Run the faults one after the other, wait for recovery, and evaluate the run.
+
+    Raises:
+        AxisError, NoRabbitMQError, NoPostgreSQLError, NoSwiftError: a requirement is missing.
+        ClusterError: a server did not recover.
+    """
+    report = DrillReport(seed=seed, minutes=0.0, wanted=tuple(faults))
+    began = time.monotonic()
+    with running_cluster(home) as cluster:
+        report.figures["started_s"] = round(time.monotonic() - began, 1)
+        say(f"the cluster is up after {report.figures['started_s']} s")
+        offices = Offices(cluster, rate=rate, chance=random.Random(seed))  # noqa: S311
+        asyncio.run(_run(cluster, offices, report, faults, without_s, say))
+        report.minutes = (time.monotonic() - began) / 60
+        evaluate(cluster, offices, report)
+        _verify_ledger(cluster, report)
+    return report
+
+
+async def _run(
+    cluster: Cluster,
+    offices: Offices,
+    report: DrillReport,
+    faults: Sequence[str],
+    without_s: float,
+    say: Callable[[str], None],
+) -> None:
+    sending, receiving = asyncio.Event(), asyncio.Event()
+    arrivals = Arrivals(offices)
+    watching = asyncio.create_task(arrivals.watch())
+    senders = [
+        asyncio.create_task(offices.send(sending)),
+        asyncio.create_task(offices.collect(sending)),
+    ]
+    receivers = [asyncio.create_task(offices.receive(name, receiving)) for name in SYSTEMS]
+    receivers.append(asyncio.create_task(cluster.endpoint.serve(receiving)))
+    try:
+        if await _until_through(offices, arrivals, time.monotonic()) is None:
+            raise ClusterError(what="the first paper", machine="m1", reason="it never arrived")
+        for name in faults:
+            outcome = await _run_fault(cluster, offices, arrivals, name, without_s)
+            report.outcomes.append(outcome)
+            say(_line(outcome))
+            for task in (*senders, *receivers):
+                if task.done():
+                    task.result()  # an exception in a simulated office is a bug of this test
+    finally:
+        sending.set()
+        await asyncio.gather(*senders)
+    # From here on the axis must recover without any intervention.
+    began = time.monotonic()
+    while time.monotonic() < began + HEALING_S:
+        left = await offices.look_once()
+        waiting = await asyncio.to_thread(count_unfinished, cluster)
+        if not left and waiting == 0:
+            break
+        await asyncio.sleep(1)
+    report.figures["healing_s"] = round(time.monotonic() - began, 1)
+    receiving.set()
+    await asyncio.gather(*receivers)
+    watching.cancel()
+    await asyncio.gather(watching, return_exceptions=True)
+    report.figures["parked_notices"], report.figures["unrouted_notices"] = await count_set_aside(
+        cluster
+    )
+
+
+async def _run_fault(
+    cluster: Cluster, offices: Offices, arrivals: Arrivals, name: str, without_s: float
+) -> FaultOutcome:
+    since = time.monotonic()
+    sent = len(offices.truth.sent)
+    happening = asyncio.create_task(asyncio.to_thread(FAULTS[name], cluster))
+    recovered = await _until_through(offices, arrivals, since, sent=sent)
+    repair = await happening
+    await asyncio.sleep(without_s)
+    repaired_at = time.monotonic()
+    happened = await asyncio.to_thread(repair)
+    await asyncio.to_thread(cluster.await_whole)
+    whole = time.monotonic()
+    through = await _until_through(offices, arrivals, whole)
+    return FaultOutcome(
+        fault=name,
+        happened=happened,
+        recovered_s=None if recovered is None else round(recovered, 1),
+        stalled_s=round(arrivals.longest_pause(since, whole + (through or 0)), 1),
+        whole_s=round(whole - repaired_at, 1),
+    )
+
+
+async def _until_through(
+    offices: Offices, arrivals: Arrivals, since: float, *, sent: int | None = None
+) -> float | None:
+    """Wait until a document sent from now on has arrived.
+
+    Returns:
+        seconds since ``since``; None if none arrived in time.
+    """
+    sent = len(offices.truth.sent) if sent is None else sent
+    while time.monotonic() < since + RECOVER_S:
+        arrivals.look()
+        if arrivals.has_arrived(set(list(offices.truth.sent)[sent:])):
+            return time.monotonic() - since
+        await asyncio.sleep(_LOOK_S)
+    return None
+
+
+def _line(outcome: FaultOutcome) -> str:
+    recovered = "never" if outcome.recovered_s is None else f"{outcome.recovered_s:.1f} s"
+    happened = "" if outcome.happened else " (it did NOT happen)"
+    return (
+        f"{outcome.fault}{happened}: a new paper through after {recovered},"
+        f" longest pause {outcome.stalled_s:.1f} s,"
+        f" whole again {outcome.whole_s:.1f} s after mending"
+    )
+
+
+def _verify_ledger(cluster: Cluster, report: DrillReport) -> None:
+    """Verify the ledger on each machine: entries, the machine's tiles, and the bodies."""
+    report.figures["ledger_verified"] = True
+    for name in WORKING:
+        # The standby notary publishes checkpoints a little later.
+        until(lambda name=name: _shows_all(cluster, name), "the notary", cluster.machine(name))  # type: ignore[misc]
+        done = subprocess.run(
+            cluster.machine(name).run(sys.executable, "-m", "cli", "ledger", "verify", "--bodies"),
+            env={
+                "PATH": "/usr/sbin:/usr/bin:/sbin:/bin",
+                "AXIS_CONFIG": str(cluster.units[name].home / "axis.toml"),
+                "PYTHONPATH": str(SOURCE),
+            },
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        if done.returncode:
+            report.figures["ledger_verified"] = False
+            report.wrong.append(f"ledger verify on {name}: {done.stdout}{done.stderr}"[:500])
+
+
+def _shows_all(cluster: Cluster, name: str) -> bool:
+    """Return whether a machine has published the last recorded checkpoint."""
+    with transaction(cluster.engine) as connection:
+        signed = last_checkpoint(connection, latest_log(connection) or 0)
+    if signed is None:
+        return False
+    machine_settings = msgspec.structs.replace(cluster.settings, home=str(cluster.units[name].home))
+    shown = folder_of(machine_settings, signed.log).read_checkpoint()
+    return shown is not None and shown.startswith(signed.note.partition("\n\n")[0])

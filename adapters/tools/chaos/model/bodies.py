@@ -1,0 +1,41 @@
+"""A body store that can be made to fail."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from adapters.tools.chaos.model.fault_injection import Fault, FaultInjector, Point
+from axis.store.bodies import DiskBodies
+from axis.store.bodies.errors import BodyStoreFullError
+from axis.store.bodies.store import StoredBody
+
+
+class Store(DiskBodies):
+    """A body store on disk that fails where the fault injector says so."""
+
+    def __init__(self, root: Path, injector: FaultInjector) -> None:
+        """Store bodies below ``root``."""
+        super().__init__(root)
+        self._injector = injector
+
+    def put(self, body: bytes) -> StoredBody:
+        """Store a body.
+
+        Raises:
+            BodyStoreFullError: the store is unavailable.
+        """
+        self._fail_if_planned()
+        return super().put(body)
+
+    def read(self, digest: bytes) -> bytes:
+        """Return a body.
+
+        Raises:
+            BodyStoreFullError: the store is unavailable.
+        """
+        self._fail_if_planned()
+        return super().read(digest)
+
+    def _fail_if_planned(self) -> None:
+        if self._injector.hit(Point.BODY):
+            raise BodyStoreFullError(reason=Fault.NO_STORE.value)

@@ -1,0 +1,113 @@
+"""An in-memory RabbitMQ with the interfaces of the product's publisher and consumer."""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from types import SimpleNamespace
+
+import aiormq
+from aiormq.exceptions import DeliveryError
+
+from adapters.tools.chaos.model.fault_injection import Fault, FaultInjector, Point
+from axis.broker.consumer import Taken
+from axis.broker.errors import PublishUnconfirmedError
+from axis.broker.publisher import OutgoingMessage
+
+
+class Broker:
+    """Queues that keep a message until it is acknowledged."""
+
+    def __init__(self, injector: FaultInjector) -> None:
+        """Start with empty queues."""
+        self._injector = injector
+        self._queues: defaultdict[str, deque[Taken]] = defaultdict(deque)
+        self._taken: dict[int, tuple[str, Taken]] = {}
+        self._tags = 0
+        self.parked: list[Taken] = []
+
+    # --- interface of the publisher ---
+
+    async def publish(self, body: bytes, *, routing_key: str, exchange: str = "") -> None:
+        """Publish one notice.
+
+        Raises:
+            PublishUnconfirmedError: it was refused, or its confirm was lost.
+        """
+        (error,) = await self.publish_all([(exchange, routing_key, body)])
+        if error is not None:
+            raise error
+
+    async def publish_all(
+        self, notices: Iterable[OutgoingMessage]
+    ) -> Sequence[PublishUnconfirmedError | None]:
+        """Publish notices; return for each its failure or None."""
+        letters = list(notices)
+        if not letters:
+            return []
+        if self._injector.hit(Point.PUBLISH):
+            return [_unconfirmed(key, Fault.REFUSES) for _, key, _ in letters]
+        for _, key, body in letters:
+            self._tags += 1
+            message = Taken(body=body, delivery_tag=self._tags, redelivered=False, tries=0)
+            self._queues[key].append(message)
+        if self._injector.hit(Point.PUBLISHED):
+            return [_unconfirmed(key, Fault.UNCONFIRMED) for _, key, _ in letters]
+        return [None for _ in letters]
+
+    def tell_all(self, notices: Iterable[OutgoingMessage]) -> None:
+        """Drop these notices: they may be lost, because their receivers also poll the database."""
+
+    async def queue_declare(self, queue: str, *, passive: bool) -> SimpleNamespace:
+        """Return the number of messages in a queue."""
+        assert passive  # noqa: S101
+        return SimpleNamespace(message_count=len(self._queues[queue]))
+
+    # --- interface of the consumer ---
+
+    def take(self, queue: str, *, most: int = 50) -> list[Taken]:
+        """Deliver up to ``most`` messages; they are kept until they are acknowledged."""
+        waiting = self._queues[queue]
+        messages = [waiting.popleft() for _ in range(min(most, len(waiting)))]
+        self._taken |= {message.delivery_tag: (queue, message) for message in messages}
+        return messages
+
+    async def acknowledge(self, batch: Sequence[Taken], *, failed: Iterable[Taken] = ()) -> None:
+        """Acknowledge a batch, except the ``failed`` messages, which are delivered again."""
+        self._injector.hit(Point.ACKNOWLEDGE)
+        again = {message.delivery_tag for message in failed}
+        for message in batch:
+            if message.delivery_tag not in again:
+                self._taken.pop(message.delivery_tag, None)
+        self.give_back()
+
+    async def acknowledge_one(self, taken: Taken) -> None:
+        """Acknowledge one message."""
+        self._injector.hit(Point.ACKNOWLEDGE)
+        self._taken.pop(taken.delivery_tag, None)
+
+    async def park(self, taken: Taken) -> None:
+        """Move a message to the parking queue."""
+        self._taken.pop(taken.delivery_tag, None)
+        self.parked.append(taken)
+
+    def give_back(self) -> None:
+        """Requeue all unacknowledged messages, as when their consumer is gone."""
+        for tag in sorted(self._taken, reverse=True):
+            queue, message = self._taken.pop(tag)
+            self._queues[queue].appendleft(
+                replace(message, redelivered=True, tries=message.tries + 1)
+            )
+
+    def lose_everything(self) -> None:
+        """Drop all messages, as when RabbitMQ restarts on an empty disk."""
+        self._queues.clear()
+        self._taken.clear()
+
+
+def _unconfirmed(key: str, fault: Fault) -> PublishUnconfirmedError:
+    error = PublishUnconfirmedError(routing_key=key, reason=fault.value)
+    if fault is Fault.REFUSES:
+        error.__cause__ = DeliveryError(None, aiormq.spec.Basic.Nack())
+    return error

@@ -1,0 +1,265 @@
+"""Invariants of recalls, updates and statuses, checked over the records of one event."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from uuid import UUID
+
+from adapters.tools.chaos.model.country import NATION
+from adapters.tools.chaos.model.moment import WAITS, Moment
+from adapters.tools.chaos.model.offices import office_for
+from adapters.tools.chaos.model.packages import GROUP
+from adapters.tools.chaos.model.records import Records
+from axis.delivery.states import State
+from axis.delivery.status_rules import STOPS, Kind, Outcome
+from axis.delivery.values import Delivery, Package
+from axis.envelope.values import BusinessType, StatusEnvelope
+
+
+def a_change_concerns_what_was_meant(moment: Moment) -> Iterator[str]:
+    """A change applies to one document, and to none that was sent after it."""
+    for axis, records in moment.after.items():
+        known = set(moment.before[axis].requests)
+        reached: dict[UUID, set[UUID]] = {}
+        for request in records.requests:
+            old = moment.before[axis].deliveries.get(request.delivery_id)
+            was_recalled = old is not None and old.state is State.RECALLED
+            if request in known or request.outcome is Outcome.MOOT or was_recalled:
+                continue
+            asks = records.packages[request.package_id]
+            target = records.packages[request.target_package_id]
+            if target.received_at > asks.received_at:
+                yield f"{moment.name(asks)} concerns {moment.name(target)}, sent after it"
+            receivers = set(moment.envelope(asks).addresses)
+            delivery = records.deliveries[request.delivery_id]
+            is_recall = asks.business_type == BusinessType.RECALL or asks.status_code == "13"
+            if is_recall and not receivers & _names_of(moment, axis, delivery):
+                yield f"{moment.name(asks)} also concerns the copy for {delivery.address}"
+            if target.business_type == BusinessType.NEW:
+                reached.setdefault(asks.id, set()).add(target.id)
+        for asks_id, targets in reached.items():
+            if len(targets) > 1:
+                asks = records.packages[asks_id]
+                yield f"{moment.name(asks)} concerns {len(targets)} documents"
+
+
+def who_has_it_can_be_asked_for_it(moment: Moment) -> Iterator[str]:
+    """A recall stops unfetched deliveries, and asks the offices that have the document."""
+    records = moment.after[NATION]
+    new = {package.id for package in moment.newly_judged()}
+    again = {package.id for package in moment.judged()} - new
+    for asks in records.packages.values():
+        envelope = moment.envelope(asks)
+        if isinstance(envelope, StatusEnvelope):
+            if envelope.status_code.value != "13":
+                continue
+            target = envelope.response_for.document_id
+        elif envelope.business.doc_type is BusinessType.RECALL:
+            target = envelope.business.document_id
+        else:
+            continue
+        meant = [
+            document
+            for document in records.packages.values()
+            if document.document_id == target
+            and document.accepted
+            and document.business_type == BusinessType.NEW
+            and document.received_at < asks.received_at
+        ]
+        is_news = asks.id in new or any(document.id in new for document in meant)
+        if not is_news or not moment.is_clock_right:
+            continue
+        due = {
+            document.id: concerned
+            for document in meant
+            if (concerned := list(_to_be_asked(moment, document, envelope.addresses)))
+        }
+        if len(due) != 1:
+            continue  # nothing is left to recall, or it is ambiguous which document is meant
+        if not asks.accepted:
+            code = asks.refusal.code if asks.refusal else "–"
+            if not code.endswith(".ambiguous") or _may_be_meant(records, meant) <= due.keys():
+                yield f"{moment.name(asks)} is refused: {code}"
+            continue
+        outcomes = {
+            request.delivery_id: request.outcome
+            for request in records.requests
+            if request.package_id == asks.id
+        }
+        for delivery in next(iter(due.values())):
+            outcome, after = outcomes.get(delivery.id), records.deliveries[delivery.id]
+            is_again = delivery.package_id in again or after.routed_at != delivery.routed_at
+            if after.state is State.RECALLED or is_again:
+                continue  # another recall of the batch stopped it, or its sender sent it again
+            if outcome is None and outcomes and len(meant) > 1 and _is_asked(records, delivery):
+                continue  # it was recalled before, so this recall means the other document
+            if outcome is None:
+                yield f"{moment.name(asks)} is accepted; {delivery.address} is not asked"
+            elif delivery.fetched_at is not None and outcome in {Outcome.STOPPED, Outcome.MOOT}:
+                yield f"{delivery.address} has it, and the sender reads: {outcome.value}"
+            elif not _is_had(delivery) and after.state in WAITS:
+                yield f"{moment.name(asks)} is accepted; {delivery.address} can still take it"
+
+
+def _may_be_meant(records: Records, documents: Iterable[Package]) -> set[UUID]:
+    """Return the ids of the documents with an update or a status, which a recall may mean too."""
+    targets = {r.target_package_id for r in records.requests if r.kind is Kind.UPDATE}
+    targets |= {d.package_id for d in records.deliveries.values() if d.status_code is not None}
+    return targets & {document.id for document in documents}
+
+
+def _is_asked(records: Records, delivery: Delivery) -> bool:
+    """Return whether an office was asked to give a document back, and has not refused."""
+    return any(
+        request.kind in STOPS and request.outcome in {Outcome.PENDING, Outcome.AGREED}
+        for request in records.requests
+        if request.delivery_id == delivery.id
+    )
+
+
+def _to_be_asked(moment: Moment, document: Package, receivers: Iterable[str]) -> Iterator[Delivery]:
+    """Yield the deliveries, as before the event, that a recall to these receivers applies to."""
+    before = moment.before[NATION].deliveries
+    for now in moment.after[NATION].of_package(document.id):
+        delivery = before.get(now.id, now)
+        has_it = delivery.fetched_at is not None and delivery.state is not State.REFUSED
+        if _names_of(moment, NATION, delivery) & set(receivers) and (
+            has_it or delivery.state in WAITS
+        ):
+            yield delivery
+
+
+def _names_of(moment: Moment, axis: str, delivery: Delivery) -> set[str]:
+    """Return the codes by which a sender can refer to a delivery, or to those that it replaced."""
+    records, origin = moment.after[axis], delivery
+    names = {delivery.address, moment.holder(delivery)}
+    while origin.redirect_of is not None:
+        origin = records.deliveries[origin.redirect_of]
+        names |= {origin.address, moment.holder(origin)}
+    if origin.address not in moment.envelope(records.packages[origin.package_id]).addresses:
+        names.add(GROUP)
+    return names
+
+
+def _is_had(delivery: Delivery) -> bool:
+    """Return whether an office has a document: it fetched it, or has sent a status for it."""
+    return delivery.fetched_at is not None or delivery.status_code is not None
+
+
+def who_has_it_is_heard(moment: Moment) -> Iterator[str]:
+    """An office that has a document can send statuses for it, and can answer requests."""
+    before = moment.before[NATION]
+    for package in moment.newly_judged():
+        envelope = moment.envelope(package)
+        if not isinstance(envelope, StatusEnvelope):
+            continue
+        code, about = envelope.status_code.value, envelope.response_for.document_id
+        reporter = envelope.sender.organ_id
+        mine = {
+            delivery.id: delivery
+            for delivery in before.deliveries.values()
+            if moment.holder(delivery) == reporter
+        }
+        refusal = package.refusal.code if package.refusal else "accepted"
+        if refusal.startswith("sender."):
+            continue  # the office is closed, or another system acts for it
+        if code in {"15", "16"}:
+            redirected = {d.package_id for d in mine.values() if d.state is State.REDIRECTED}
+            waits = {
+                (request.package_id, request.delivery_id)
+                for request in before.requests
+                if request.delivery_id in mine
+                and request.package_id not in redirected  # then the other office answers
+                and request.outcome is Outcome.PENDING
+                and about
+                in {_named(before, request.package_id), _named(before, request.target_package_id)}
+            }
+            after = moment.after[NATION].requests
+            asked = {r.delivery_id for r in after if r.outcome is Outcome.PENDING} & mine.keys()
+            if _is_ambiguous(refusal, before, (mine[key] for key in asked)):
+                continue
+            # A package of the same batch may have ended a request before.
+            waits &= {(r.package_id, r.delivery_id) for r in after if r.outcome is Outcome.PENDING}
+            if waits and all(request.answer_package_id != package.id for request in after):
+                yield f"{moment.name(package)} answers nothing that was asked: {refusal}"
+        elif code in {"01", "02", "03"} and not package.accepted:
+            had = [
+                delivery
+                for delivery in mine.values()
+                if _named(before, delivery.package_id) == about
+                and before.packages[delivery.package_id].business_type is not None
+                and delivery.fetched_at is not None
+                and delivery.state is not State.REFUSED
+            ]
+            is_first = any(delivery.status_code is None for delivery in had)
+            if is_first and not (code == "02" and _is_ambiguous(refusal, before, had)):
+                yield f"{moment.name(package)} is refused: {refusal}"
+
+
+def _is_ambiguous(refusal: str, records: Records, deliveries: Iterable[Delivery]) -> bool:
+    """Return whether a status was refused because it fits several documents, and it does."""
+    packages = [records.packages[delivery.package_id] for delivery in deliveries]
+    documents = {package.id for package in packages if package.business_type == BusinessType.NEW}
+    return refusal == "status.ambiguous" and len(documents) > 1
+
+
+def _named(records: Records, package_id: UUID) -> str | None:
+    return records.packages[package_id].document_id
+
+
+def a_request_reaches_who_is_asked(moment: Moment) -> Iterator[str]:
+    """An office that has to answer a recall request gets that request."""
+    records = moment.after[NATION]
+    for request in records.requests:
+        if request.outcome is not Outcome.PENDING or request.kind not in STOPS:
+            continue
+        code = moment.offices[request.office_id]
+        if code in moment.divided:
+            continue  # the rules of the split decide which office takes over what
+        asked = moment.successors.get(code, code)
+        if all(
+            moment.holder(delivery) != asked for delivery in records.of_package(request.package_id)
+        ):
+            name = moment.name(records.packages[request.package_id])
+            yield f"{name} waits for an answer of {asked}, which does not get it"
+
+
+def an_update_reaches_whom_it_adds(moment: Moment) -> Iterator[str]:
+    """A receiver that an accepted update adds, or its successor, has the document or will."""
+    records = moment.after[NATION]
+    for package in moment.newly_judged() if moment.is_clock_right else ():
+        envelope = moment.envelope(package)
+        if not package.accepted or isinstance(envelope, StatusEnvelope) or not envelope.added:
+            continue
+        target = envelope.business.document_id
+        documents = {
+            document.id
+            for document in records.packages.values()
+            if document.accepted
+            and document.document_id == target
+            and document.received_at < package.received_at
+        }
+        versions = documents | {  # it gets the latest one
+            request.package_id
+            for request in records.requests
+            if request.kind is Kind.UPDATE and request.target_package_id in documents
+        }
+        stopped = {  # by a package that was sent after the update and judged in the same batch
+            request.delivery_id
+            for request in records.requests
+            if records.packages[request.package_id].received_at > package.received_at
+        }
+        for address in envelope.added if documents else ():
+            office_id = office_for(moment.directory, address, envelope, now=moment.now)
+            has_some = any(
+                (delivery.address == address or delivery.office_id == office_id)
+                and delivery.package_id in versions | {package.id}
+                and (
+                    delivery.state in WAITS
+                    or delivery.fetched_at is not None
+                    or delivery.id in stopped
+                )
+                for delivery in records.deliveries.values()
+            )
+            if not has_some:
+                yield f"{moment.name(package)} is accepted; {address} gets nothing"

@@ -1,0 +1,92 @@
+"""An in-memory database that can be rolled back to earlier marks, even past commits.
+
+The product begins and commits transactions as usual. Here each is a savepoint within one
+transaction that never ends, so that undoing committed changes takes microseconds.
+"""
+
+from __future__ import annotations
+
+import sqlite3
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.pool import StaticPool
+
+from adapters.tools.chaos.model.fault_injection import FaultInjector, Point
+from axis.store.tables import METADATA
+
+
+class _Connection(sqlite3.Connection):
+    """The only connection, which SQLAlchemy reuses for everything in one thread."""
+
+    injector: FaultInjector
+    is_busy = False
+
+    def begin(self) -> None:
+        self.injector.at_database(Point.BEGIN)
+        if self.is_busy:
+            raise AssertionError("a transaction began within another")
+        self.execute("savepoint work")
+        self.is_busy = True
+
+    def commit(self) -> None:
+        if self.is_busy:
+            self.injector.at_database(Point.COMMIT)
+            self.is_busy = False
+            self.execute("release work")
+            self.injector.at_database(Point.COMMITTED)
+
+    def rollback(self) -> None:
+        if self.is_busy:
+            self.is_busy = False
+            self.execute("rollback to work")
+            self.execute("release work")
+
+    def close(self) -> None:
+        """Do nothing: the connection must stay open when SQLAlchemy closes it after a crash."""
+
+
+class Database:
+    """A database with the tables of this version."""
+
+    def __init__(self, injector: FaultInjector) -> None:
+        """Create the tables; ``injector`` can inject faults when a transaction begins and ends."""
+        self._connection = sqlite3.connect(":memory:", isolation_level=None, factory=_Connection)
+        self._connection.injector = injector
+        self._connection.execute("pragma foreign_keys=on")
+        self._connection.execute("begin")
+        self.engine = sa.create_engine(
+            "sqlite://", creator=lambda: self._connection, poolclass=StaticPool
+        )
+        sa.event.listen(self.engine, "begin", self._begin)
+        with self.engine.begin() as connection:
+            METADATA.create_all(connection)
+
+    def _begin(self, _connection: Any) -> None:
+        try:
+            self._connection.begin()
+        except sqlite3.OperationalError as error:
+            raise sa.exc.OperationalError("begin", None, error) from error
+
+    def forget_open(self) -> None:
+        """Roll back the open transaction of a process that died."""
+        self._connection.rollback()
+
+    def mark(self) -> None:
+        """Set a mark; marks are undone in reverse order."""
+        self._connection.execute("savepoint mark")
+
+    def undo(self) -> None:
+        """Undo everything since the last mark, and remove the mark."""
+        self._connection.execute("rollback to mark")
+        self._connection.execute("release mark")
+
+    @property
+    def changes(self) -> int:
+        """The number of rows ever written; it grows with every change."""
+        return self._connection.total_changes
+
+    def close(self) -> None:
+        """Close the connection, which deletes the database."""
+        self.engine.dispose()
+        sqlite3.Connection.close(self._connection)

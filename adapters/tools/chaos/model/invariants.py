@@ -1,0 +1,264 @@
+"""Invariants of an axis, as functions over the records before and after one event.
+
+Each function yields a description of every violation. Reports use its name with spaces.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from datetime import timedelta
+from typing import Final
+from uuid import UUID
+
+from adapters.tools.chaos.model import offices
+from adapters.tools.chaos.model.change_invariants import (
+    a_change_concerns_what_was_meant,
+    a_request_reaches_who_is_asked,
+    an_update_reaches_whom_it_adds,
+    who_has_it_can_be_asked_for_it,
+    who_has_it_is_heard,
+)
+from adapters.tools.chaos.model.country import HOME, NATION, PROVINCE
+from adapters.tools.chaos.model.events import TOWN_SYSTEM
+from adapters.tools.chaos.model.moment import UNFINISHED, WAITS, Moment
+from adapters.tools.chaos.model.packages import GROUP
+from axis.delivery.causes import CAUSES
+from axis.delivery.lanes import Lane
+from axis.delivery.states import State
+from axis.delivery.status_rules import Outcome
+from axis.delivery.values import Delivery
+from axis.envelope.values import BusinessType, DocumentEnvelope
+
+LIFE: Final = {Lane.EXPRESS: timedelta(days=15), Lane.NORMAL: timedelta(days=60)}
+CLOCKS: Final = timedelta(days=1)  #: how far a clock may be ahead or behind
+
+
+Promise = Callable[[Moment], Iterator[str]]
+
+
+def everyone_is_accounted_for(moment: Moment) -> Iterator[str]:
+    """Each addressee of an accepted document has a delivery; if that failed, it has a reason."""
+    for axis, records in moment.after.items():
+        for package in records.packages.values():
+            envelope = moment.envelope(package)
+            if not package.accepted or not isinstance(envelope, DocumentEnvelope):
+                continue
+            reached = {delivery.address for delivery in records.of_package(package.id)}
+            for address in envelope.addresses:
+                is_here = axis == NATION or HOME.get(address, ("",))[0] == axis
+                if is_here and address != GROUP and address not in reached:
+                    yield f"nothing was recorded for {address} of {package.subject}"
+        replaced = {delivery.redirect_of for delivery in records.deliveries.values()}
+        for delivery in records.deliveries.values():
+            has_ended = delivery.state not in UNFINISHED | {State.CONFIRMED}
+            if (has_ended or delivery.state in {State.HELD, State.PARKED}) and (
+                delivery.held_reason not in CAUSES
+            ):
+                state = delivery.state.value
+                yield f"the delivery to {delivery.address} is {state} without a cause"
+            if delivery.state is State.REDIRECTED and delivery.id not in replaced:
+                yield f"the delivery to {delivery.address} was redirected to nobody"
+
+
+def nobody_gets_it_twice(moment: Moment) -> Iterator[str]:
+    """What an office confirmed and kept stays confirmed; each address has one delivery."""
+    due_again = moment.due_again()
+    for axis, before, after in moment.moved():
+        if before.state is State.CONFIRMED and (axis, before.id) not in due_again:
+            yield f"{after.address} had confirmed, and is {after.state.value}"
+    for records in moment.after.values():
+        seen: set[tuple[UUID, str]] = set()
+        for delivery in records.deliveries.values():
+            if (delivery.package_id, delivery.address) in seen:
+                yield f"{delivery.address} has two deliveries of one package"
+            seen.add((delivery.package_id, delivery.address))
+            source = records.deliveries.get(delivery.redirect_of) if delivery.redirect_of else None
+            if source is not None and source.state in WAITS and delivery.state in WAITS:
+                yield f"{source.address} and {delivery.address} can both take what was redirected"
+
+
+def nothing_ends_on_weak_evidence(moment: Moment) -> Iterator[str]:
+    """A delivery ends only for its proper reason.
+
+    It expires after its full lifetime, is refused by its receiver's system, recalled by a request,
+    and redirected or given up by an operator.
+    """
+    for axis, before, delivery in moment.moved():
+        if before.state not in UNFINISHED or _has_ended_there(moment, axis, delivery):
+            continue
+        if delivery.state is State.EXPIRED:
+            waited = moment.now - moment.available[delivery.id]
+            if waited < LIFE[delivery.lane] - CLOCKS * (1 if moment.is_clock_right else 2):
+                yield f"the delivery to {delivery.address} expired after {waited.days} days"
+        elif delivery.state is State.REFUSED and not moment.effects.by_system:
+            yield f"the delivery to {delivery.address} was refused, and not by its system"
+        elif delivery.state is State.RECALLED:
+            asked = moment.after[axis].requests
+            if not any(
+                r.delivery_id == delivery.id and r.outcome is Outcome.STOPPED for r in asked
+            ):
+                yield f"the delivery to {delivery.address} was recalled by nobody"
+        elif (
+            delivery.state in {State.UNDELIVERABLE, State.REDIRECTED}
+            and not moment.effects.by_operator
+        ):
+            yield f"the delivery to {delivery.address} is {delivery.state.value} by nobody's act"
+
+
+def _has_ended_there(moment: Moment, axis: str, delivery: Delivery) -> bool:
+    """Return whether a delivery to the other axis has ended there, or is too large for it."""
+    if delivery.system_id is None or delivery.system_id not in moment.after:
+        return False
+    package = moment.after[axis].packages[delivery.package_id]
+    if axis == NATION and package.size_bytes > moment.package_bytes:
+        return True
+    there = moment.after[delivery.system_id]
+    return any(
+        remote.address == delivery.address
+        and there.packages[remote.package_id].digest == package.digest
+        and remote.state not in UNFINISHED | {State.CONFIRMED}
+        for remote in there.deliveries.values()
+    )
+
+
+def a_second_sending_is_not_in_vain(moment: Moment) -> Iterator[str]:
+    """After the same bytes were accepted again, a delivery waits for each office without them."""
+    for package in moment.judged() if moment.is_clock_right else ():
+        if package.id != moment.effects.sent_again or not package.accepted:
+            continue
+        for delivery in moment.after[NATION].of_package(package.id):
+            is_lost = delivery.state in {State.REFUSED, State.UNDELIVERABLE}
+            if is_lost or (delivery.state is State.EXPIRED and delivery.fetched_at is None):
+                yield f"{moment.name(package)} is accepted again; {delivery.address} gets nothing"
+
+
+def who_fetched_may_confirm(moment: Moment) -> Iterator[str]:
+    """A system can fetch what it is offered, and confirm what it has fetched at any time."""
+    for refused in moment.effects.refused:
+        if refused.step == "confirm":
+            delivery = moment.after[refused.axis].deliveries[refused.delivery_id]
+            state = delivery.state.value
+            yield f"{delivery.address} confirms what is {state}, and reads {refused.code}"
+        elif refused.step == "fetch":
+            delivery = moment.after[refused.axis].deliveries[refused.delivery_id]
+            yield f"{delivery.address} is offered what it cannot fetch: {refused.code}"
+
+
+def what_is_offered_is_there(moment: Moment) -> Iterator[str]:
+    """The bytes of deliveries that can still be fetched have not been purged."""
+    for records in moment.after.values():
+        for delivery in records.deliveries.values():
+            if delivery.state in WAITS and delivery.package_id in records.purged:
+                yield f"{delivery.address} is offered a document whose bytes were purged"
+
+
+def it_waits_where_the_office_looks(moment: Moment) -> Iterator[str]:
+    """An unfetched delivery is assigned to the system that serves its office now."""
+    before, after = moment.before[NATION], moment.after[NATION]
+    for delivery in after.deliveries.values():
+        is_new = delivery.id not in before.deliveries and moment.is_clock_right
+        package = after.packages[delivery.package_id]
+        follows = (
+            package.business_type != BusinessType.NEW
+        )  # it goes to the offices that have the document
+        is_due = moment.effects.clock_worked or (is_new and not follows)
+        if (
+            delivery.state not in WAITS - {State.PARKED}
+            or delivery.fetched_at is not None
+            or not is_due
+        ):
+            continue
+        if follows and offices.serves(
+            moment.directory, delivery.system_id, delivery.office_id, now=moment.now
+        ):
+            continue
+        envelope = moment.envelope(package)
+        wanted = offices.system_for(moment.directory, delivery.address, envelope, now=moment.now)
+        if wanted != delivery.system_id:
+            actual = delivery.system_id
+            yield f"the delivery to {delivery.address} waits at {actual}, not at {wanted}"
+
+
+def who_is_served_is_told(moment: Moment) -> Iterator[str]:
+    """A working webhook endpoint has been notified of every delivery that waits for it."""
+    records = moment.after[NATION]
+    for delivery in records.deliveries.values() if moment.is_clock_right else ():
+        waits = delivery.system_id == TOWN_SYSTEM and delivery.state in {
+            State.ROUTED,
+            State.OFFERED,
+        }
+        if (
+            moment.effects.pushed
+            and waits
+            and not records.pushes.get(delivery.id, (False, False))[1]
+        ):
+            yield f"the endpoint of {delivery.address} is never told of what waits"
+
+
+def a_release_begins_anew(moment: Moment) -> Iterator[str]:
+    """A released delivery is listed under the day of its release."""
+    for _, before, after in moment.moved():
+        is_released = before.state is State.HELD and after.state in {State.ROUTED, State.OFFERED}
+        if is_released and moment.now - after.routed_at > timedelta(days=1):
+            yield f"what was released to {after.address} is listed under a day long ago"
+
+
+def both_axes_agree(moment: Moment) -> Iterator[str]:
+    """After the link ran, the other axis has its documents, and their states have come back."""
+    if not moment.effects.link_worked or not moment.is_clock_right:
+        return
+    here, there = moment.after[NATION], moment.after[PROVINCE]
+    states = {
+        (there.packages[delivery.package_id].digest, delivery.address): delivery.state
+        for delivery in there.deliveries.values()
+    }
+    for delivery in here.deliveries.values():
+        if delivery.system_id != PROVINCE:
+            continue
+        state = states.get((here.packages[delivery.package_id].digest, delivery.address))
+        if state is State.CONFIRMED and delivery.state is not State.CONFIRMED:
+            yield f"{delivery.address} has confirmed; its sender reads {delivery.state.value}"
+        elif (
+            state is None
+            and delivery.state in UNFINISHED - {State.HELD, State.PARKED}
+            and not _follows_what_expired(moment, delivery)
+        ):
+            yield f"the axis of {delivery.address} has not got what waits for it"
+
+
+def _follows_what_expired(moment: Moment, delivery: Delivery) -> bool:
+    """Return whether a change goes to an office only because of a document that it never got."""
+    records = moment.after[NATION]
+    if delivery.address in moment.envelope(records.packages[delivery.package_id]).addresses:
+        return False
+    targets = [
+        records.deliveries[request.delivery_id]
+        for request in records.requests
+        if (request.package_id, request.office_id) == (delivery.package_id, delivery.office_id)
+    ]
+    return bool(targets) and all(
+        target.state is State.EXPIRED and target.fetched_at is None for target in targets
+    )
+
+
+#: All invariants by their name in reports.
+PROMISES: Final[Mapping[str, Promise]] = {
+    promise.__name__.replace("_", " "): promise
+    for promise in (
+        everyone_is_accounted_for,
+        nobody_gets_it_twice,
+        nothing_ends_on_weak_evidence,
+        a_change_concerns_what_was_meant,
+        a_second_sending_is_not_in_vain,
+        who_has_it_can_be_asked_for_it,
+        who_has_it_is_heard,
+        a_request_reaches_who_is_asked,
+        who_fetched_may_confirm,
+        an_update_reaches_whom_it_adds,
+        what_is_offered_is_there,
+        it_waits_where_the_office_looks,
+        who_is_served_is_told,
+        a_release_begins_anew,
+        both_axes_agree,
+    )
+}

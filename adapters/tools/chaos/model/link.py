@@ -1,0 +1,132 @@
+"""Simulates the HTTP client of a peer link; answers come from the other axis in the model."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import Any, Final, Self
+from uuid import UUID
+
+import msgspec
+
+from adapters.client import exchange, flows
+from adapters.tools.chaos.model.records import Records
+from axis.ledger.events import Event
+
+#: Adapters are imported by name, because the axis must not depend on them.
+
+#: Slow enough that packages that are sent together arrive in the order of their size.
+BYTES_PER_S: Final = 10_000
+
+Take = Callable[[bytes, str | None], UUID]
+
+
+class OtherAxis:
+    """Replaces the HTTP client of the link."""
+
+    def __init__(
+        self,
+        take: Take,
+        records: Callable[[], Records],
+        entry_of: Callable[[Event, UUID], UUID],
+        *,
+        origin: str,
+        package_bytes: int,
+        is_lost: bool,
+    ) -> None:
+        """Connect to the other axis.
+
+        Args:
+            take: submits a package there and returns its id.
+            records: returns the current records there.
+            entry_of: returns the id of a ledger entry there.
+            origin: name of its ledger.
+            package_bytes: size of the largest package that it accepts.
+            is_lost: a proxy answers every request with its own error page.
+        """
+        self._take = take
+        self._records = records
+        self._entry_of = entry_of
+        self._origin = origin
+        self._package_bytes = package_bytes
+        self._is_lost = is_lost
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        return None
+
+    async def me(self) -> None:
+        """Do nothing: the other axis is reachable."""
+
+    async def verdict(self, package_id: UUID) -> Any:
+        """Return the verdict on a package."""
+        return await self.run(flows.verdict(package_id, None))
+
+    async def run(self, flow: Any) -> Any:
+        """Answer all requests of a flow and return its result."""
+        request = exchange.step(flow)
+        while not isinstance(request, exchange.Done):
+            if request.source is not None:
+                await asyncio.sleep(request.source.length / BYTES_PER_S)
+            request = exchange.step(flow, self._carry(request))
+        return request.value
+
+    def _carry(self, request: exchange.Request) -> Any:
+        status, content = self._answer(request)
+        answer = exchange.Answer(status=status, headers={}, content=content, call=request.call)
+        return exchange.demand(request, answer)
+
+    def _answer(self, request: Any) -> tuple[int, bytes]:
+        if request.path == "/v1/ledger/key":
+            return 200, f"{self._origin}+00000000+AA==".encode()
+        if self._is_lost:
+            return 404, b"<html><head><title>404 Not Found</title></head></html>"
+        if request.method == "POST":
+            what = request.source.what
+            body = what if isinstance(what, bytes) else what.read_bytes()
+            if len(body) > self._package_bytes:
+                return 413, _problem("http.body-too-large")
+            return 200, self._submission(self._take(body, request.headers.get("Axis-Relayed")))
+        package_id = UUID(request.path.split("/")[3])
+        if package_id not in self._records().packages:
+            return 404, _problem("package.unknown")
+        if request.path.endswith("/receipts"):
+            event = Event.SUBMISSION_ACCEPTANCE
+            step = {"event": event.value, "entry_id": self._entry_of(event, package_id)}
+            return 200, msgspec.json.encode({"items": [step], "count": 1})
+        return 200, self._submission(package_id)
+
+    def _submission(self, package_id: UUID) -> bytes:
+        records = self._records()
+        package = records.packages[package_id]
+        refusal = package.refusal
+        return msgspec.json.encode(
+            {
+                "package_id": package_id,
+                "state": "accepted" if package.accepted else "refused",
+                "sha256": package.digest.hex(),
+                "refusal": None
+                if refusal is None
+                else {
+                    "code": refusal.code,
+                    "fault": refusal.fault.value,
+                    "text": str(refusal.code),
+                },
+                "recipients": [
+                    {
+                        "delivery_id": delivery.id,
+                        "address": delivery.address,
+                        "state": delivery.state.value,
+                        "held_reason": delivery.held_reason,
+                        "redirect_of": delivery.redirect_of,
+                    }
+                    for delivery in records.of_package(package_id)
+                ],
+            }
+        )
+
+
+def _problem(code: str) -> bytes:
+    return msgspec.json.encode({"code": code, "title": code})

@@ -1,0 +1,105 @@
+"""The records before and after one event, on which the invariants are checked."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+from uuid import UUID
+
+from adapters.tools.chaos.model.country import NATION
+from adapters.tools.chaos.model.event import Effects
+from adapters.tools.chaos.model.packages import Envelope, SignedPackage
+from adapters.tools.chaos.model.records import Records
+from axis.delivery.states import State
+from axis.delivery.status_rules import REFUSED, STOPS, Outcome
+from axis.delivery.values import Delivery, Package
+from axis.directory.snapshot import Directory
+
+#: States of deliveries that may still be fetched.
+WAITS: Final = frozenset({State.HELD, State.ROUTED, State.OFFERED, State.PARKED})
+
+
+UNFINISHED: Final = WAITS | {State.FETCHED}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Moment:
+    """The records of both axes before and after one event, and its context."""
+
+    before: Mapping[str, Records]
+    after: Mapping[str, Records]
+    effects: Effects
+    now: datetime
+    packages: Mapping[bytes, SignedPackage]  #: by digest
+    successors: Mapping[str, str]  #: merged office → its successor
+    divided: frozenset[str]  #: offices that were split
+    offices: Mapping[str, str]  #: office id → code
+    available: Mapping[UUID, datetime]  #: delivery → since when it could be fetched
+    directory: Directory  #: of the ministry's axis
+    package_bytes: int  #: size of the largest package that the other axis accepts
+    is_clock_right: bool  #: the clocks were never wrong, so recorded times can be compared
+
+    def envelope(self, package: Package) -> Envelope:
+        """Return the envelope of a package."""
+        return self.packages[package.digest].envelope
+
+    def name(self, package: Package) -> str:
+        """Return the name of a package in reports."""
+        return self.packages[package.digest].name
+
+    def holder(self, delivery: Delivery) -> str:
+        """Return the code of the office that a delivery is for, or of its successor."""
+        code = self.offices[delivery.office_id]
+        return self.successors.get(code, code)
+
+    def judged(self) -> Iterator[Package]:
+        """Yield the packages that the relay processed in this event."""
+        for package_id in self.effects.judged:
+            yield self.after[NATION].packages[package_id]
+
+    def newly_judged(self) -> Iterator[Package]:
+        """Yield the packages that were accepted or refused for the first time in this event."""
+        known = self.before[NATION].packages
+        yield from (package for package in self.judged() if package.id not in known)
+
+    def moved(self) -> Iterator[tuple[str, Delivery, Delivery]]:
+        """Yield the axis, the old and the new record of each delivery whose state changed."""
+        for axis, after in self.after.items():
+            before = self.before[axis].deliveries
+            for key, delivery in after.deliveries.items():
+                if key in before and before[key].state is not delivery.state:
+                    yield axis, before[key], delivery
+
+    def due_again(self) -> set[tuple[str, UUID]]:
+        """Return axis and id of the reopened deliveries that an office has to fetch once more.
+
+        These are documents that it had given back, recalls that ask for them a second time, and
+        what had expired at one system and now goes to another.
+        """
+        return {
+            (axis, before.id)
+            for axis, before, after in self.moved()
+            if after.routed_at != before.routed_at
+            and (
+                self._is_returned(axis, before)
+                or self._asks_again(axis, before)
+                or (before.state is State.EXPIRED and after.system_id != before.system_id)
+            )
+        }
+
+    def _is_returned(self, axis: str, delivery: Delivery) -> bool:
+        agreed = any(
+            request.kind in STOPS and request.outcome is Outcome.AGREED
+            for request in self.after[axis].requests
+            if request.delivery_id == delivery.id
+        )
+        return agreed or delivery.state is State.REFUSED or delivery.status_code == REFUSED
+
+    def _asks_again(self, axis: str, recall: Delivery) -> bool:
+        return any(
+            request.kind in STOPS and request.outcome is Outcome.PENDING
+            for request in set(self.after[axis].requests) - set(self.before[axis].requests)
+            if (request.package_id, request.office_id) == (recall.package_id, recall.office_id)
+        )

@@ -1,0 +1,289 @@
+"""The scenes of every test run; each has few events, which are tried in every order."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from adapters.tools.chaos.model.permutations import Scene
+
+_CITY_TAKES: Final = ("the city's system fetches", "the city's system confirms")
+_TOWN_TAKES: Final = ("the town's system fetches", "the town's system confirms")
+_FAR_TAKES: Final = ("the far office's system fetches", "the far office's system confirms")
+
+SCENES: Final = {
+    scene.name: scene
+    for scene in (
+        Scene(
+            name="recall",
+            start=("send the circular",),
+            events=(
+                *_TOWN_TAKES,
+                "send the recall",
+                "send status 13 to the town",
+                "send status 15 of the town",
+            ),
+        ),
+        Scene(
+            name="statuses",
+            start=("send the circular",),
+            events=(
+                *_TOWN_TAKES,
+                "send status 01 of the town",
+                "send status 02 of the town",
+                "send status 03 of the town",
+            ),
+        ),
+        Scene(
+            name="second sending",
+            events=(
+                "send the circular",
+                "send the circular again",
+                "the town's system fetches",
+                "the town's system refuses",
+                "61 days pass",
+            ),
+        ),
+        Scene(
+            name="given back",
+            start=("send the circular", "the town's system fetches"),
+            events=(
+                "the town's system confirms",
+                "send status 02 of the town",
+                "send the recall",
+                "send status 15 of the town",
+                "send the circular again",
+            ),
+        ),
+        Scene(
+            name="one DocumentId",
+            events=(
+                "send the circular",
+                "send its corrected copy",
+                "send the recall",
+                "the town's system fetches",
+            ),
+        ),
+        Scene(
+            name="one batch",
+            events=(
+                "hand over the circular",
+                "hand over the recall",
+                "hand over its corrected copy",
+                "the relay judges what waits",
+            ),
+        ),
+        Scene(
+            name="urgent recall",
+            events=(
+                "hand over the circular",
+                "hand over the urgent recall",
+                "the relay judges what waits",
+            ),
+        ),
+        Scene(
+            name="update",
+            start=("send the circular",),
+            events=(
+                "61 days pass",
+                "the town's system fetches",
+                "send the update that adds the town",
+                "send the update that removes the town",
+            ),
+        ),
+        Scene(
+            name="replacement",
+            start=("send the circular",),
+            events=("the town's system fetches", "send the replacement", "send the recall"),
+        ),
+        Scene(
+            name="rewritten list",
+            start=("send the circular",),
+            events=(
+                "the town's system fetches",
+                "send the update that lists the town as removed and as added",
+            ),
+        ),
+        Scene(
+            name="purge",
+            start=("send the circular", *_CITY_TAKES, *_TOWN_TAKES),
+            events=(
+                "31 days pass, and bodies that are over are purged",
+                "send the update that adds the ward",
+                "send the circular again",
+            ),
+        ),
+        Scene(
+            name="merger",
+            start=("send the circular",),
+            events=(
+                *_TOWN_TAKES,
+                "the town is merged into the city",
+                "send the recall from the town",
+                "send status 15 of the city about the recall from the town",
+            ),
+        ),
+        Scene(
+            name="merger and status 13",
+            start=("send the circular",),
+            events=(
+                *_TOWN_TAKES,
+                "the town is merged into the city",
+                "send the recall from the city",
+                "send status 13 to the town",
+            ),
+        ),
+        Scene(
+            name="division",
+            events=(
+                "send the circular",
+                "the town is divided, and its Công văn go to the city",
+                "the town's system fetches",
+            ),
+        ),
+        Scene(
+            name="division and status 13",
+            start=(
+                "the town is divided, and its Công văn go to the city",
+                "send the circular",
+                *_CITY_TAKES,
+            ),
+            events=("send status 13 to the town", "the clock does what is due"),
+        ),
+        Scene(
+            name="second sending and late confirmation",
+            start=("send the circular", "the town's system fetches", "61 days pass"),
+            events=("send the circular again", "the town's system confirms", "send the recall"),
+        ),
+        Scene(
+            name="group",
+            events=(
+                "send the letter to the group",
+                "the town leaves the group",
+                "the town's system fetches",
+                "send the recall from the group",
+            ),
+        ),
+        Scene(
+            name="new eOffice",
+            events=(
+                "send the circular",
+                "the town gets a new eOffice",
+                *_TOWN_TAKES,
+                "the new eOffice fetches",
+                "1 day passes",
+            ),
+        ),
+        Scene(
+            name="ward",
+            events=("send the letter to the ward", "the ward is connected", "59 days pass"),
+        ),
+        Scene(
+            name="wrong clock",
+            events=(
+                "send the circular",
+                "the machine's clock is a year ahead for one round",
+                "the town's system fetches",
+            ),
+        ),
+        Scene(
+            name="operator",
+            start=("send the circular",),
+            events=(
+                "the operator sets aside what the town's system has not taken",
+                "the operator releases what the town's system has not taken",
+                "59 days pass",
+                "the town's system fetches",
+            ),
+        ),
+        Scene(
+            name="redirection",
+            start=("send the circular",),
+            events=(
+                "the operator redirects to another office what the town's system has not taken",
+                "the town's system fetches",
+                "send status 13 to the town",
+                "send the update that adds the town",
+            ),
+        ),
+        Scene(
+            name="silence",
+            start=("send the circular",),
+            events=(
+                *_CITY_TAKES,
+                "notices are repeated for a day",
+                "send the recall from the city",
+            ),
+        ),
+        Scene(
+            name="late confirmation",
+            start=("send the circular",),
+            events=(*_CITY_TAKES, "61 days pass", "send the recall from the city"),
+        ),
+        Scene(
+            name="endpoint",
+            start=("send the circular", "endpoints refuse notices"),
+            events=(
+                "the operator sets aside what the town's system has not taken",
+                "endpoints refuse notices",
+                "the operator releases what the town's system has not taken",
+                "endpoints take notices",
+            ),
+        ),
+        Scene(
+            name="link",
+            start=("send the letter",),
+            events=(
+                "the link works",
+                *_FAR_TAKES,
+                "send the recall of the letter",
+                "send status 03 of the far office",
+            ),
+        ),
+        Scene(
+            name="update over the link",
+            start=("send the letter",),
+            events=("the link works", "send the update of the letter that adds the town"),
+        ),
+        Scene(
+            name="office added over the link",
+            start=("send the circular",),
+            events=("send the update that adds the far office", "the link works", *_FAR_TAKES),
+        ),
+        Scene(
+            name="replacement over the link",
+            start=("send the circular", "send the update that adds the far office"),
+            events=("send the replacement", "the link works"),
+        ),
+        Scene(
+            name="office removed over the link",
+            start=("send the letter", "the link works"),
+            events=(
+                "send the update of the letter that removes the far office",
+                "the link works",
+                "the far office's system fetches",
+            ),
+        ),
+        Scene(
+            name="proxy",
+            start=("send the letter", "the link works"),
+            events=(
+                "a proxy answers for the other axis, or stops to",
+                "the far office's system fetches",
+                "the link works",
+            ),
+        ),
+        Scene(
+            name="new office",
+            events=("send the letter to a new office", "the link works"),
+        ),
+        Scene(
+            name="large letter",
+            start=("send the letter", "the link works", *_FAR_TAKES),
+            events=(
+                "send the large letter",
+                "the other axis takes small packages only",
+                "the link works",
+            ),
+        ),
+    )
+}

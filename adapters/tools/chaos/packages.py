@@ -1,0 +1,93 @@
+"""Writes the packages of a soak run and records what was sent, answered and received."""
+
+from __future__ import annotations
+
+import hashlib
+import random
+from collections import Counter
+from dataclasses import dataclass, field
+from typing import Final
+from uuid import UUID
+
+from adapters.tools.chaos.installation import SENDER, SYSTEMS
+from adapters.tools.chaos.reform import COMMUNES
+from adapters.tools.documents import document
+from axis.envelope.package import parse
+from axis.envelope.values import Business, BusinessType, DocumentEnvelope, DocumentId
+from axis.envelope.writer import encode
+from axis.trust.sign import Signer, sign
+
+CODE_OF: Final = {code: system for system, (code, _) in SYSTEMS.items()}
+
+
+@dataclass(slots=True)
+class SentPackage:
+    """A package, and what its sender knows of it."""
+
+    body: bytes
+    to: tuple[str, ...]  #: office codes; empty if the axis must refuse the package
+    recalls: bytes | None = None  #: digest of the document that it recalls
+    tries: int = 0
+    accepted: bool | None = None  #: the answer of the axis; None until there is one
+
+    @property
+    def digest(self) -> bytes:
+        """SHA-256 of the exact bytes."""
+        return hashlib.sha256(self.body).digest()
+
+
+@dataclass(slots=True)
+class GroundTruth:
+    """What the offices sent and received, recorded independently of the axis."""
+
+    sent: dict[bytes, SentPackage] = field(default_factory=dict)  #: by digest
+    kept: Counter[tuple[str, bytes]] = field(default_factory=Counter)  #: (system, digest) → number
+    seen: set[UUID] = field(default_factory=set)  #: deliveries that an office has received
+    repeats: int = 0  #: deliveries that an office received again
+    by_http: int = 0  #: answers that came over HTTP
+    outages: int = 0  #: requests that failed because of an outage
+    wrong: list[str] = field(default_factory=list)  #: answers and errors that must never happen
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PackageWriter:
+    """Writes packages to ministries or a commune; some are truncated, some recall another."""
+
+    signer: Signer
+    chance: random.Random
+
+    def write(self, number: int, truth: GroundTruth) -> SentPackage:
+        """Return package ``number``."""
+        chance = self.chance
+        if number and chance.random() < 0.02:
+            whole = chance.choice(list(truth.sent.values())).body
+            return SentPackage(body=whole[: len(whole) - 1 - number % 50], to=())
+        to = tuple(chance.sample(sorted(CODE_OF), chance.choice((1, 1, 2, 3, 6))))
+        if chance.random() < 0.25:
+            to = (
+                chance.choice(COMMUNES),
+            )  # the only receiver, so that the arrival can be attributed
+        recalled: SentPackage | None = None
+        if number and chance.random() < 0.03:
+            packages = [p for p in truth.sent.values() if p.to and p.recalls is None]
+            recalled = packages[-1] if packages else None
+        business = Business()
+        if recalled is not None:
+            to = recalled.to
+            business = Business(
+                doc_type=BusinessType.RECALL,
+                document_id=_document_id(recalled.body),
+            )
+        priority = chance.choice((0, 0, 0, 1))
+        envelope = document(number, SENDER, to, priority=priority, business=business)
+        content = chance.randbytes(chance.choice((1_000, 10_000, 60_000)))
+        body = sign(encode(envelope, {"1": content}), self.signer)
+        return SentPackage(
+            body=body, to=to, recalls=recalled.digest if recalled is not None else None
+        )
+
+
+def _document_id(body: bytes) -> DocumentId:
+    envelope = parse(body).envelope
+    assert isinstance(envelope, DocumentEnvelope)  # noqa: S101
+    return envelope.document_id

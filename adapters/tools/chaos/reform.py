@@ -1,0 +1,75 @@
+"""Merges and splits communes while documents are being delivered to them.
+
+A document for a commune must arrive exactly once: at the system that served the commune when the
+package was judged, or at the system of a successor. Which one depends on timing, so the expected
+result is a set of possible systems.
+"""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from typing import Final
+
+import sqlalchemy as sa
+
+from axis.directory.reorganisations import Act, Successor
+from axis.directory.succession import plan_reorganisation
+from axis.directory.values import SuccessionKind, micros
+from axis.store.directory_changes import change_directory
+
+COMMUNES: Final = tuple(f"000.{n // 100:02d}.{n % 100:02d}.H57" for n in range(1, 101))
+
+
+@dataclass(slots=True)
+class Reform:
+    """The open communes, and the successors of those that were closed."""
+
+    systems: Mapping[str, str]  #: commune → the system that served it at the start
+    open: list[str] = field(init=False)  #: communes that still exist
+    after: dict[str, str] = field(default_factory=dict)  #: closed commune → its successor
+
+    def __post_init__(self) -> None:
+        self.open = list(self.systems)
+
+    def happen(self, engine: sa.Engine, chance: random.Random) -> None:
+        """Merge a commune into another, or split it between two, effective now.
+
+        Raises:
+            DatabaseUnavailableError: it is unknown whether it was recorded; if so, a retry is
+                refused.
+            DirectoryRefusedError: it was recorded before.
+        """
+        ended, successor, other = chance.sample(self.open, 3)
+        kind = chance.choice((SuccessionKind.MERGE, SuccessionKind.SPLIT))
+        # Note it first: a COMMIT takes effect even if its answer is lost.
+        self.open.remove(ended)
+        self.after[ended] = successor
+        now = datetime.now(UTC)
+        is_split = kind is SuccessionKind.SPLIT
+        successors = (successor, other) if is_split else (successor,)
+        act = Act(
+            kind=kind,
+            old=(ended,),
+            at=micros(now),
+            legal_basis="soak",
+            new=tuple(Successor(code=code) for code in successors),
+            default=successor if is_split else "",
+        )
+        change_directory(
+            engine,
+            lambda directory: plan_reorganisation(directory, [act], source="soak"),
+            kind="succession",
+            by="soak",
+            at=now,
+        )
+
+    def may_serve(self, code: str) -> set[str]:
+        """Return the systems that may have received a document for this commune."""
+        systems = {self.systems[code]}
+        while code in self.after:
+            code = self.after[code]
+            systems.add(self.systems[code])
+        return systems

@@ -1,0 +1,328 @@
+"""A soak test: load with random faults, recovery, and a count of lost and duplicated documents.
+
+If a kind of fault never really happened, the verdict is INVALID.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import time
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Final
+
+import sqlalchemy as sa
+
+from adapters.tools.chaos.faults import FAULTS
+from adapters.tools.chaos.installation import (
+    SYSTEMS,
+    Installation,
+    SoakInstallation,
+    running_installation,
+)
+from adapters.tools.chaos.offices import Offices
+from adapters.tools.chaos.packages import CODE_OF
+from adapters.tools.chaos.proxy import Mode
+from axis.broker.connection import connected, open_channel
+from axis.broker.topology import (
+    PARKED_QUEUE,
+    UNROUTED_QUEUE,
+    declare_system_queues,
+    declare_topology,
+    intake_queue,
+    system_queue,
+)
+from axis.delivery.lanes import Lane
+from axis.errors import AxisError
+from axis.ledger.merkle import leaf_hash
+from axis.services.audit.consistency import check
+from axis.services.installation.resources import open_sealer
+from axis.store.bodies import open_bodies
+from axis.store.engine import transaction
+from axis.store.ledger import entries_between, head_size, latest_log
+
+#: Time limit for the axis to finish all work after the last fault.
+HEALING_S: Final = 180.0
+#: Time limit for all queues to have a leader after the last fault.
+LEADER_S: Final = 30.0
+#: How often a kind of fault is tried until it really happens.
+_TRIES: Final = 4
+_UNFINISHED: Final = ("held", "routed", "fetched", "parked")
+
+
+@dataclass(slots=True)
+class Report:
+    """The results of a soak run."""
+
+    seed: int
+    minutes: float
+    figures: dict[str, Any] = field(default_factory=dict)
+    faults: Counter[str] = field(default_factory=Counter)  #: by kind; those that really happened
+    failed_faults: Counter[str] = field(default_factory=Counter)  #: those that did not
+    wrong: list[str] = field(default_factory=list)
+
+    @property
+    def verdict(self) -> str:
+        """PASS, FAIL, or INVALID if a kind of fault never really happened."""
+        if self.wrong:
+            return "FAIL"
+        return "INVALID" if set(FAULTS) - set(self.faults) else "PASS"
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the report as a JSON object."""
+        return {
+            "verdict": self.verdict,
+            "seed": self.seed,
+            "minutes": self.minutes,
+            **self.figures,
+            "faults": dict(sorted(self.faults.items())),
+            "faults_that_did_not_happen": dict(sorted(self.failed_faults.items())),
+            "wrong": self.wrong[:50],
+        }
+
+
+def soak(
+    home: Path,
+    *,
+    minutes: float,
+    seed: int,
+    rate: float,
+    pause_s: tuple[float, float] = (2.0, 8.0),
+    say: Callable[[str], None] = lambda _line: None,
+) -> Report:
+    """Run for ``minutes``, wait for recovery, and evaluate the run.
+
+    Raises:
+        NoRabbitMQError, NoPostgreSQLError: the server is not installed.
+    """
+    chance = random.Random(seed)  # noqa: S311  not used for security
+    report = Report(seed=seed, minutes=minutes)
+    with running_installation(home) as installation:
+        offices = Offices(installation, rate=rate, chance=random.Random(seed + 1))  # noqa: S311
+        asyncio.run(_run(installation, offices, report, minutes, chance, pause_s, say))
+        evaluate(installation, offices, report)
+    return report
+
+
+async def _run(
+    installation: SoakInstallation,
+    offices: Offices,
+    report: Report,
+    minutes: float,
+    chance: random.Random,
+    pause_s: tuple[float, float],
+    say: Callable[[str], None],
+) -> None:
+    sending, receiving = asyncio.Event(), asyncio.Event()
+    mending = asyncio.create_task(_mend(installation, receiving))
+    senders = [
+        asyncio.create_task(offices.send(sending)),
+        asyncio.create_task(offices.collect(sending)),
+    ]
+    receivers = [asyncio.create_task(offices.receive(name, receiving)) for name in SYSTEMS]
+    receivers.append(asyncio.create_task(installation.endpoint.serve(receiving)))
+    until = time.monotonic() + minutes * 60
+    # Every kind of fault once in random order, then random ones.
+    schedule = chance.sample(sorted(FAULTS), len(FAULTS))
+    while time.monotonic() < until or schedule:
+        await asyncio.sleep(chance.uniform(*pause_s))
+        name = schedule.pop() if schedule else chance.choice(sorted(FAULTS))
+        happened = await asyncio.to_thread(FAULTS[name], installation, chance)
+        (report.faults if happened else report.failed_faults)[name] += 1
+        if not report.faults[name] and report.failed_faults[name] < _TRIES:
+            schedule.insert(0, name)  # hidden by the effects of the previous fault; retry it
+        say(f"{name}: {'yes' if happened else 'NO'}; {len(offices.truth.sent)} sent")
+        for task in (*senders, *receivers, mending):
+            if task.done():
+                task.result()  # an exception in a simulated office is a bug of this test
+    sending.set()
+    await asyncio.gather(*senders)
+    await _recover(installation, offices, report, say)
+    receiving.set()
+    await asyncio.gather(*receivers)
+    mending.cancel()
+    await asyncio.gather(mending, return_exceptions=True)
+    report.figures["parked_notices"], report.figures["unrouted_notices"] = await count_set_aside(
+        installation
+    )
+
+
+async def _recover(
+    installation: SoakInstallation, offices: Offices, report: Report, say: Callable[[str], None]
+) -> None:
+    """Wait until the axis has finished all work by itself.
+
+    The only intervention is what an operator does if RabbitMQ left a queue without a leader after a
+    kill: restart it. That is looked for at once, and the time limit counts from after it.
+    """
+    installation.amqp.mode = installation.database.mode = Mode.PASS
+    began = time.monotonic()
+    restarted = not await all_queues_answer(installation)
+    if restarted:
+        say("a queue has no leader: RabbitMQ is started again")
+        await asyncio.to_thread(installation.rabbitmq.kill)
+        await asyncio.to_thread(installation.rabbitmq.start)
+    until = time.monotonic() + HEALING_S
+    while time.monotonic() < until:
+        left = await offices.look_once()
+        waiting = await asyncio.to_thread(count_unfinished, installation)
+        if not left and waiting == 0:
+            break
+        say(f"healing: {left} without an answer, {waiting} not done")
+        await asyncio.sleep(2)
+    else:
+        report.wrong.append(f"the work was not finished {HEALING_S:.0f} s after the last fault")
+    report.figures["healing_s"] = round(time.monotonic() - began, 1)
+    report.figures["rabbitmq_restarted"] = int(restarted)
+
+
+async def _mend(installation: SoakInstallation, stop: asyncio.Event) -> None:
+    """Restart processes that died, as ``axis serve`` does."""
+    while not stop.is_set():
+        installation.supervisor.mend()
+        await asyncio.sleep(0.2)
+
+
+def count_unfinished(installation: Installation) -> int | None:
+    """Return the number of open deliveries and unsequenced ledger entries.
+
+    None if the database does not answer.
+    """
+    try:
+        with transaction(installation.engine) as connection:
+            return int(
+                connection.scalar(
+                    sa.text(
+                        "select (select count(*) from delivery where state in "
+                        "('held', 'routed', 'fetched', 'parked') and system_id <> 'soak-sender')"
+                        " + (select count(*) from ledger_inbox)"
+                    )
+                )
+                or 0
+            )
+    except AxisError:
+        return None
+
+
+async def all_queues_answer(installation: SoakInstallation) -> bool:
+    """Return whether all queues answer; a quorum queue without a leader does not."""
+    queues = [intake_queue(lane) for lane in Lane]
+    queues += [system_queue(system, lane) for system in SYSTEMS for lane in Lane]
+    try:
+        async with (
+            asyncio.timeout(LEADER_S),
+            connected(installation.settings.amqp.url, name="soak, looks") as connection,
+        ):
+            channel = await open_channel(connection, confirms=False)
+            # Its data may have been deleted just now.
+            await declare_topology(channel)
+            await declare_system_queues(channel, sorted(SYSTEMS))
+            for queue in queues:
+                await channel.basic_get(queue, no_ack=False)
+    except (AxisError, TimeoutError):
+        return False
+    return True
+
+
+async def count_set_aside(installation: Installation) -> tuple[int, int]:
+    """Return the numbers of parked and of unrouted notices."""
+    async with connected(installation.settings.amqp.url, name="soak, counts") as connection:
+        channel = await open_channel(connection, confirms=False)
+        parked = await channel.queue_declare(PARKED_QUEUE, passive=True)
+        unrouted = await channel.queue_declare(UNROUTED_QUEUE, passive=True)
+        return parked.message_count or 0, unrouted.message_count or 0
+
+
+def evaluate(installation: Installation, offices: Offices, report: Report) -> None:
+    """Compare what was accepted with what arrived, check the ledger, and complete the report."""
+    truth = offices.truth
+    with transaction(installation.engine) as connection:
+        rows = connection.execute(
+            sa.text(
+                "select d.system_id, p.digest, d.state from delivery d"
+                " join package p on p.id = d.package_id"
+            )
+        ).all()
+        entries, whole = _ledger(connection)
+    states = {(row.system_id, bytes(row.digest)): row.state for row in rows}
+    acknowledged = [package for package in truth.sent.values() if package.accepted]
+    # For each address, where the package may have arrived: several if the office was merged.
+    expected = [
+        {(system, package.digest) for system in _may_serve(installation, code)}
+        for package in acknowledged
+        for code in package.to
+    ]
+    possible = set().union(*expected)
+    recalled = {key for key in possible if states.get(key) == "recalled"}
+    lost = {
+        min(keys)
+        for keys in expected
+        if not any(truth.kept[key] for key in keys) and recalled.isdisjoint(keys)
+    }
+    twice = {min(keys) for keys in expected if sum(truth.kept[key] for key in keys) > 1}
+    from_nothing = {key for key in truth.kept if key not in possible}
+    waiting = {key for key in possible if states.get(key) in _UNFINISHED}
+    given_out = {key for key in recalled if truth.kept[key]}
+    report.figures |= {
+        "papers": len(truth.sent),
+        "attempts": sum(package.tries for package in truth.sent.values()),
+        "answered_by_gateway": truth.by_http,
+        "accepted": len(acknowledged),
+        "refused": sum(package.accepted is False for package in truth.sent.values()),
+        "unanswered": sum(package.accepted is None for package in truth.sent.values()),
+        "deliveries": len(expected),
+        "to_offices_that_ended": sum(
+            code in installation.reform.after for p in acknowledged for code in p.to
+        ),
+        "received": sum(truth.kept.values()),
+        "recalled": len(recalled),
+        "lost": len(lost),
+        "duplicated": len(twice) + len(rows) - len(states),
+        "left_waiting": len(waiting),
+        "from_nothing": len(from_nothing),
+        "notices_pushed": installation.endpoint.notices,
+        "repeats_seen": truth.repeats,
+        "outages_seen": truth.outages,
+        "ledger_entries": entries,
+    }
+    report.wrong += truth.wrong
+    for name, keys in (
+        ("lost", lost),
+        ("duplicated", twice),
+        ("left waiting", waiting),
+        ("from nothing", from_nothing),
+        ("recalled and given out", given_out),
+    ):
+        report.wrong += [f"{name}: {digest.hex()} at {system}" for system, digest in sorted(keys)]
+    if report.figures["unanswered"]:
+        report.wrong.append(f"{report.figures['unanswered']} papers have no answer")
+    if report.figures["duplicated"]:
+        report.wrong.append("a package has two deliveries to one system")
+    if not whole:
+        report.wrong.append("the ledger is not whole")
+    # The consistency check of the product must agree: it reads database, bodies and ledger.
+    bodies = open_bodies(installation.settings)
+    sealer = open_sealer(installation.settings)
+    findings = list(check(installation.engine, bodies, sealer, deep=True))
+    report.figures["contradictions"] = len(findings)
+    report.wrong += [f"{finding.invariant} {finding.what}: {finding.name}" for finding in findings]
+
+
+def _may_serve(installation: Installation, code: str) -> set[str]:
+    return {CODE_OF[code]} if code in CODE_OF else installation.reform.may_serve(code)
+
+
+def _ledger(connection: sa.Connection) -> tuple[int, bool]:
+    """Return the number of ledger entries, and whether all indexes and leaf hashes are right."""
+    log = latest_log(connection)
+    size = head_size(connection, log) or 0 if log is not None else 0
+    if log is None:
+        return 0, False
+    places, right = [], True
+    for entry in entries_between(connection, log, 0, size):
+        places.append(entry.leaf_index)
+        right = right and leaf_hash(entry.leaf) == entry.leaf_hash
+    return size, right and places == list(range(size))

@@ -1,0 +1,148 @@
+"""Runs the processes of the axis on a simulated machine and restarts them, as systemd does."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+import threading
+import time
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+import axis
+from adapters.tools.chaos.network import Machine
+
+_LOOK_S: Final = 0.1
+#: As ``RestartSec=`` in the units of ``deploy/systemd``.
+RESTART_S: Final = 1.0
+_STOP_S: Final = 30.0
+_END_WITH_US: Final = ("setpriv", "--pdeathsig", "KILL")
+#: Folder of the code of this version.
+SOURCE: Final = Path(axis.__file__).parent.parent
+
+
+@dataclass(slots=True)
+class _Unit:
+    argv: tuple[str, ...]
+    wanted: bool = False
+    process: subprocess.Popen[bytes] | None = None
+    due: float = 0.0
+    starts: int = 0
+
+
+class Units:
+    """The supervised processes of one machine; call :meth:`close` at the end.
+
+    Args:
+        machine: where the processes run.
+        home: folder with ``axis.toml``, for logs too.
+        names: processes of the axis, by the name of their command.
+        beside: other Python programs: name → arguments.
+    """
+
+    def __init__(
+        self,
+        machine: Machine,
+        home: Path,
+        names: tuple[str, ...],
+        beside: dict[str, tuple[str, ...]],
+    ) -> None:
+        self.machine = machine
+        self.home = home
+        self.names = names
+        self.source = SOURCE
+        self._units = {name: _Unit(("-m", "cli", name)) for name in names}
+        self._units |= {name: _Unit(argv) for name, argv in beside.items()}
+        self._over = threading.Event()
+        # --pdeathsig kills a process when the thread that started it ends, so one thread that lives
+        # as long as the run starts them all.
+        self._thread = threading.Thread(target=self._look, name=f"units of {machine.name}")
+        self._thread.daemon = True
+        self._thread.start()
+
+    def close(self) -> None:
+        """Kill all processes and stop supervising."""
+        self._over.set()
+        self._thread.join()
+        for unit in self._units.values():
+            if unit.process is not None:
+                unit.process.kill()
+                unit.process.wait()
+
+    def start(self, *names: str) -> None:
+        """Start these processes and keep them running; without names: all."""
+        for name in names or tuple(self._units):
+            unit = self._units[name]
+            unit.due, unit.wanted = -1.0, True  # at once
+
+    def kill(self, name: str, *, stay: bool = False) -> int:
+        """Kill a process and return its id (0: none ran); it is restarted unless ``stay``."""
+        unit = self._units[name]
+        unit.wanted = not stay
+        process = unit.process
+        if process is None:
+            return 0
+        process.kill()
+        process.wait()
+        return process.pid
+
+    def kill_all(self) -> None:
+        """Kill all processes, as if the machine failed; none is restarted."""
+        for name in self._units:
+            self.kill(name, stay=True)
+
+    def restart(self, name: str) -> bool:
+        """Restart a process; return whether it ended on SIGTERM without being killed."""
+        unit = self._units[name]
+        unit.wanted = False
+        process = unit.process
+        by_itself = True
+        if process is not None:
+            process.send_signal(signal.SIGTERM)
+            try:
+                process.wait(_STOP_S)
+            except subprocess.TimeoutExpired:
+                by_itself = False
+                process.kill()
+                process.wait()
+        self.start(name)
+        return by_itself
+
+    def process_id(self, name: str) -> int | None:
+        """Return the id of a running process, or None."""
+        process = self._units[name].process
+        return process.pid if process is not None and process.poll() is None else None
+
+    def _look(self) -> None:
+        while not self._over.wait(_LOOK_S):
+            now = time.monotonic()
+            for name, unit in self._units.items():
+                is_over = unit.process is None or unit.process.poll() is not None
+                if not (is_over and unit.wanted):
+                    continue
+                if unit.process is not None and unit.due == 0.0 and unit.starts:
+                    unit.due = now + RESTART_S
+                if now >= unit.due:
+                    unit.process = self._spawn(name, unit)
+                    unit.starts += 1
+                    unit.due = 0.0
+
+    def _spawn(self, name: str, unit: _Unit) -> subprocess.Popen[bytes]:
+        environment = {
+            **{key: value for key, value in os.environ.items() if not key.startswith("AXIS_")},
+            "AXIS_CONFIG": str(self.home / "axis.toml"),
+            "PYTHONPATH": str(self.source),
+        }
+        with (self.home / f"{name}.log").open("ab") as log:
+            return subprocess.Popen(
+                self.machine.run(*_END_WITH_US, sys.executable, *unit.argv),
+                env=environment,
+                cwd=self.home,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+            )

@@ -1,0 +1,129 @@
+"""Sets up the offices of a private installation, their systems, certificates and credentials."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Final
+
+import sqlalchemy as sa
+
+from axis.directory.importing import plan_import
+from axis.directory.values import ReceivesBy
+from axis.services.systems.credentials import issue_token
+from axis.settings import Settings
+from axis.store.directory import load_directory
+from axis.store.directory_changes import change_directory
+from axis.store.engine import transaction
+from axis.store.systems import connect_system
+from axis.store.trust import bind_certificate, register_certificate
+from axis.trust.access.values import ALL_SCOPES
+from axis.trust.certificates import Certificate, read_one
+from axis.trust.keys import load_key
+from axis.trust.pki import KeyKind, init_authority, issue_into
+from axis.trust.sign import Signer, signer_of
+
+_BY: Final = "test"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ConnectedSystem:
+    """An eOffice installation that acts for offices."""
+
+    system_id: str
+    offices: Sequence[str]  #: codes
+    receives_by: ReceivesBy = ReceivesBy.POLL
+    name: str = ""
+
+
+def build_country(
+    engine: sa.Engine, offices: str, systems: Iterable[ConnectedSystem], *, now: datetime
+) -> None:
+    """Record the offices of a CSV file, and connect their systems."""
+    change_directory(
+        engine,
+        lambda directory: plan_import(directory, offices.encode(), now, source=_BY),
+        kind="import",
+        by=_BY,
+        at=now,
+    )
+    connect_systems(engine, systems, now=now)
+
+
+def connect_systems(
+    engine: sa.Engine, systems: Iterable[ConnectedSystem], *, now: datetime
+) -> None:
+    """Add systems, and let each act for its offices."""
+    for system in systems:
+        connect_system(
+            engine,
+            system.system_id,
+            system.offices,
+            name=system.name or system.system_id,
+            receives_by=system.receives_by,
+            by=_BY,
+            at=now,
+        )
+
+
+def issue_certificates(
+    engine: sa.Engine,
+    authority: Path,
+    signing: Mapping[str, Iterable[str]],
+    *,
+    name: str,
+    now: datetime,
+    kind: KeyKind = KeyKind.RSA2048,
+) -> dict[str, tuple[Path, Path]]:
+    """Create an authority with this name, and certificates that may sign for offices.
+
+    ``signing`` has the codes of the offices by the name in the certificate. Returns the PEM files
+    of each certificate and of its key.
+    """
+    init_authority(authority, now=now, name=name)
+    files = {holder: issue_into(authority, name=holder, now=now, kind=kind) for holder in signing}
+    certificates = {holder: read_signer(*files[holder]).certificate for holder in signing}
+    bind_certificates(
+        engine, [(certificates[holder], codes) for holder, codes in signing.items()], now=now
+    )
+    return files
+
+
+def bind_certificates(
+    engine: sa.Engine, certificates: Iterable[tuple[Certificate, Iterable[str]]], *, now: datetime
+) -> None:
+    """Register certificates, and let each sign for the offices with these codes."""
+    with transaction(engine) as connection:
+        directory = load_directory(connection)
+        for certificate, codes in certificates:
+            register_certificate(connection, certificate, at=now)
+            for code in codes:
+                office = directory.find(code, now)
+                assert office is not None, code  # noqa: S101
+                bind_certificate(connection, certificate.sha256, office.office_id, valid_from=now)
+
+
+def read_signer(certificate: Path, key: Path) -> Signer:
+    """Return the signer of two PEM files."""
+    return signer_of(load_key(key), read_one(certificate.read_bytes(), source=str(certificate)))
+
+
+def issue_tokens(engine: sa.Engine, settings: Settings, systems: Iterable[str]) -> dict[str, str]:
+    """Return for each system a token that allows everything."""
+    now = datetime.now(UTC)
+    return {
+        system_id: issue_token(
+            engine,
+            settings,
+            system_id,
+            scopes=ALL_SCOPES,
+            days=None,
+            rotate=False,
+            note="",
+            by=_BY,
+            now=now,
+        )[1]
+        for system_id in systems
+    }

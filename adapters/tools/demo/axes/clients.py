@@ -1,0 +1,103 @@
+"""Clients of the offices of both axes; each client verifies what it receives."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager
+from typing import Final
+
+from adapters.client import AsyncClient
+from adapters.client.errors import NotYetSignedError
+from adapters.client.values import Receipt, Received, Submission
+from adapters.tools.demo.axes.side import Side
+from adapters.tools.demo.country import name_of, system_of
+from axis.trust.sign import Signer, sign
+
+TIMEOUT_S: Final = 90.0
+
+
+class OfficeClients:
+    """The clients of all offices, each connected to the axis that serves the office."""
+
+    def __init__(self, clients: Mapping[str, AsyncClient], signers: Mapping[str, Signer]) -> None:
+        self._clients = clients
+        self._signers = signers
+        self.taken: list[tuple[str, str]] = []  #: address and SHA-256 of each received delivery
+
+    def of(self, office: str) -> AsyncClient:
+        """Return the client of an office's system."""
+        return self._clients[system_of(office).system_id]
+
+    def name(self, office: str) -> str:
+        """Return an office's name."""
+        return name_of(office)
+
+    def sign(self, office: str, package: bytes) -> bytes:
+        """Return the package signed with the office's key."""
+        return sign(package, self._signers[office])
+
+    async def next(self, office: str, count: int) -> list[Received]:
+        """Receive, verify and confirm ``count`` packages for an office.
+
+        Raises:
+            TimeoutError: fewer arrived in time.
+            AxisError: verification failed.
+        """
+        client, received = self.of(office), list[Received]()
+        async with asyncio.timeout(TIMEOUT_S):
+            while len(received) < count:
+                async for delivery in client.mailbox(wait_s=2, forever=False):
+                    received.append(await client.fetch(delivery))
+                    await client.confirm(delivery)
+                    self.taken.append((delivery.address, delivery.sha256))
+                    if len(received) == count:
+                        break
+        return received
+
+    async def left(self) -> bool:
+        """Return whether any delivery still waits."""
+        return any([(await client.waiting()).items for client in self._clients.values()])
+
+    async def receipts(
+        self, office: str, of: Submission | Received, body: bytes | None
+    ) -> Sequence[Receipt]:
+        """Return verified receipts from an office's axis; waits until the notary has signed them.
+
+        Raises:
+            TimeoutError: they were not signed in time.
+            AxisError: verification failed.
+        """
+        async with asyncio.timeout(TIMEOUT_S):
+            while True:
+                try:
+                    return await self.of(office).receipts(of, body=body)
+                except NotYetSignedError:
+                    await asyncio.sleep(0.2)
+
+
+@asynccontextmanager
+async def opened(*sides: Side) -> AsyncIterator[OfficeClients]:
+    """Connect the clients of all offices for the duration of a block."""
+    async with AsyncExitStack() as stack:
+        clients = {
+            system.system_id: await stack.enter_async_context(side.client(system))
+            for side in sides
+            for system in side.systems
+        }
+        signers = {code: signer for side in sides for code, signer in side.signers.items()}
+        yield OfficeClients(clients, signers)
+
+
+async def until(holds: Callable[[], bool] | Callable[[], Awaitable[bool]]) -> bool:
+    """Wait until a condition holds; return False after the time-out."""
+    try:
+        async with asyncio.timeout(TIMEOUT_S):
+            while True:
+                found = holds()
+                if await found if inspect.isawaitable(found) else found:
+                    return True
+                await asyncio.sleep(0.1)
+    except TimeoutError:
+        return False

@@ -1,0 +1,113 @@
+"""One of the demo's two axes, with its own database, broker, keys and ledger."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Sequence
+from contextlib import AbstractAsyncContextManager
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Final
+
+from adapters.client import AsyncClient, Trust
+from adapters.tools.country import ConnectedSystem, bind_certificates, connect_systems, issue_tokens
+from adapters.tools.demo.installation import DemoAxis
+from axis.directory.values import ReceivesBy
+from axis.operations.embedded.ports import free_ports
+from axis.services.ledger.signing import signer_of
+from axis.services.peers.links import Peer, add_peer, list_links
+from axis.settings import (
+    AmqpSettings,
+    GatewaySettings,
+    NotarySettings,
+    PeerSettings,
+    RelaySettings,
+    Settings,
+)
+
+#: After this time a link counts as down; short, to keep the demo short.
+PATIENCE_S: Final = 2.0
+RETRY_MOST_S: Final = 2.0
+
+
+class Side(DemoAxis):
+    """One axis of the demo, with its own keys and authority."""
+
+    def __init__(
+        self,
+        home: Path,
+        amqp_url: str,
+        *,
+        system_id: str,
+        origin: str,
+        name: str,
+        systems: Sequence[ConnectedSystem],
+    ) -> None:
+        """Create the axis; ``system_id`` is its id at the other one."""
+        super().__init__(
+            Settings(
+                home=str(home),
+                amqp=AmqpSettings(url=amqp_url),
+                notary=NotarySettings(origin=origin),
+                relay=RelaySettings(examiners=0),  # validate in the relay's own process
+                gateway=GatewaySettings(port=free_ports(1)[0]),
+                peer=PeerSettings(patience_s=PATIENCE_S, retry_most_s=RETRY_MOST_S),
+            ),
+            systems,
+            name=name,
+        )
+        self.system_id = system_id
+
+    def is_down(self) -> bool:
+        """Return whether it knows that the link to the other axis does not work."""
+        return list_links(self.engine)[0][0].failed_at is not None
+
+    def is_at_rest(self) -> bool:
+        """Return whether the link works and nothing waits to be sent over it."""
+        ((peer, left),) = list_links(self.engine)
+        return peer.failed_at is None and not left.waiting and not left.under_way
+
+    def client(self, system: ConnectedSystem) -> AbstractAsyncContextManager[AsyncClient]:
+        """Return a client for a system of this axis; the client verifies all that it receives."""
+        return AsyncClient(
+            self.url,
+            token=self.tokens[system.system_id],
+            trust=Trust(anchors=self.settings.path("certs"), offices=system.offices),
+            log_key=str(signer_of(self.settings, datetime.now(UTC).year).verifier),
+            signer=self.signers[system.offices[0]],
+        )
+
+    def register(self, other: Side) -> None:
+        """Add the other axis as a system that serves its offices, and their certificates.
+
+        This and :meth:`link` are the steps of docs/integrate/peer.md; the other axis does the same.
+        """
+        now = datetime.now(UTC)
+        system = ConnectedSystem(
+            system_id=other.system_id, offices=tuple(other.signers), receives_by=ReceivesBy.PEER
+        )
+        connect_systems(self.engine, [system], now=now)
+        # The issuer of the certificates, too: this axis verifies everything itself.
+        for folder in ("anchors", "intermediates", "crls"):
+            for file in other.settings.path(f"certs/{folder}").iterdir():
+                target = self.settings.path(f"certs/{folder}") / f"{other.system_id}-{file.name}"
+                shutil.copyfile(file, target)
+        signers = other.signers.items()
+        bind_certificates(
+            self.engine, [(signer.certificate, [code]) for code, signer in signers], now=now
+        )
+
+    def link(self, other: Side, url: str) -> None:
+        """Record the URL of the other axis, and the token that it gives to this one."""
+        given = issue_tokens(other.engine, other.settings, [self.system_id])
+        token = self.settings.path(f"{other.system_id}.token")
+        token.touch(mode=0o600)
+        token.write_text(given[self.system_id], "ascii")
+        peer = Peer(
+            system_id=other.system_id,
+            url=url,
+            token_file=str(token),
+            ca_file=None,
+            added_at=datetime.now(UTC),
+        )
+        add_peer(self.engine, peer, name=other.system_id, by="demo")

@@ -1,0 +1,120 @@
+"""Connects the demo's systems by AMQP, with accounts as ``axis system provision`` creates them."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from typing import Any
+from urllib.parse import quote, urlsplit
+from uuid import UUID, uuid4
+
+import aio_pika
+from aio_pika.abc import AbstractIncomingMessage
+
+from adapters.amqp.management import Management
+from adapters.amqp.names import EVENTS, IN_EXCHANGE, deliveries_queue
+from adapters.amqp.provision import Account, apply_steps, new_password, plan_account
+from adapters.amqp.topology import declare_queues
+from adapters.tools.demo.channels import DemoChannel
+from adapters.tools.demo.installation import DemoAxis
+from axis.broker.topology import account_of
+from axis.delivery.lanes import Lane
+
+
+class AmqpChannel(DemoChannel):
+    """Speaks AMQP as described in docs/integrate/amqp.md."""
+
+    by_amqp = True
+
+    def __init__(self, axis: DemoAxis) -> None:
+        super().__init__(axis)
+        self._passwords: dict[str, str] = {}
+        self._lines: dict[str, AmqpClient] = {}
+        with Management(axis.settings.hub.management) as management:
+            for system in axis.systems:
+                password = self._passwords[system.system_id] = new_password()
+                account = Account(
+                    name=account_of(system.system_id), axis_user=management.user, password=password
+                )
+                apply_steps(management, plan_account(management, account))
+                asyncio.run(declare_queues(axis.settings.amqp.url, account.name))
+
+    async def connect(self) -> None:
+        """Connect all systems."""
+        parts = urlsplit(self.axis.settings.amqp.url)
+        for system_id, password in self._passwords.items():
+            user = account_of(system_id)
+            name = quote(user, safe="")
+            connection = await aio_pika.connect(
+                f"amqp://{name}:{quote(password, safe='')}@{parts.hostname}:{parts.port}/{name}"
+            )
+            await self.stack.enter_async_context(connection)
+            self._lines[system_id] = AmqpClient(user, await connection.channel())
+            await self._lines[system_id].open()
+
+    async def send(self, system_id: str, package: bytes) -> bool:
+        """Submit a package and wait for the resulting event."""
+        event = await self._lines[system_id].say("submit", package, "application/xml")
+        return bool(event.type == "accepted")
+
+    async def receive(self, system_id: str, count: int) -> list[tuple[UUID, bytes]]:
+        """Wait for ``count`` delivery notices, fetch the packages and confirm them."""
+        line, received = self._lines[system_id], []
+        for _ in range(count):
+            notice = await line.deliveries.get()
+            delivery = json.loads(notice.body)
+            name, body = delivery["delivery_id"], b""
+            while len(body) < delivery["size_bytes"]:
+                body += (await line.ask("fetch", delivery_id=name, offset=len(body))).body
+            await line.ask("confirm", delivery_id=name)
+            await notice.ack()
+            received.append((UUID(name), body))
+        return received
+
+
+class AmqpClient:
+    """One system's connection; matches answers to requests by their correlation id."""
+
+    def __init__(self, user: str, channel: Any) -> None:
+        self.deliveries: asyncio.Queue[AbstractIncomingMessage] = asyncio.Queue()
+        self._user = user
+        self._channel = channel
+        self._waiting: dict[str, asyncio.Future[AbstractIncomingMessage]] = {}
+
+    async def open(self) -> None:
+        """Start consuming."""
+        self._inward = await self._channel.get_exchange(IN_EXCHANGE, ensure=False)
+        for name in (EVENTS, "amq.rabbitmq.reply-to"):
+            queue = await self._channel.get_queue(name, ensure=False)
+            await queue.consume(self._answered, no_ack=True)
+        for lane in Lane:
+            queue = await self._channel.get_queue(deliveries_queue(lane), ensure=False)
+            await queue.consume(self.deliveries.put)
+
+    async def ask(self, request: str, **fields: object) -> AbstractIncomingMessage:
+        """Send a request and return its answer."""
+        body = json.dumps(fields).encode()
+        return await self.say(f"request.{request}", body, "application/json")
+
+    async def say(self, key: str, body: bytes, content_type: str) -> AbstractIncomingMessage:
+        """Publish a message and wait for its answer."""
+        name = str(uuid4())
+        self._waiting[name] = asyncio.get_running_loop().create_future()
+        message = aio_pika.Message(
+            body,
+            message_id=name,
+            user_id=self._user,
+            content_type=content_type,
+            delivery_mode=aio_pika.DeliveryMode.PERSISTENT,
+            reply_to=None if key == "submit" else "amq.rabbitmq.reply-to",
+        )
+        await self._inward.publish(message, routing_key=key)
+        try:
+            return await self._waiting[name]
+        finally:
+            del self._waiting[name]
+
+    async def _answered(self, message: AbstractIncomingMessage) -> None:
+        waiting = self._waiting.get(message.correlation_id or "")
+        if waiting is not None and not waiting.done():
+            waiting.set_result(message)

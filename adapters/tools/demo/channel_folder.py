@@ -1,0 +1,137 @@
+"""Connects the demo's systems by folders, with an office agent for each system.
+
+The demo's packages are signed already; the agents have keys but do not need them.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import shutil
+import time
+from datetime import UTC, datetime
+from typing import Final
+from uuid import UUID
+
+import msgspec
+
+from adapters.agent.run import Agent
+from adapters.agent.settings import AgentSettings
+from adapters.agent.spool import Delivery, Job
+from adapters.tools.country import ConnectedSystem
+from adapters.tools.demo.channels import DemoChannel
+from adapters.tools.demo.installation import DemoAxis
+from axis.errors import Fault, Refusal
+from axis.services.ledger.signing import signer_of
+
+#: Final states of a delivery in the spool.
+_ENDED: Final = frozenset({"done", "suspect", "refused", "gone"})
+_PAUSE_S: Final = 0.05
+_PATIENCE_S: Final = 45.0
+
+
+class FolderChannel(DemoChannel):
+    """Puts packages into the agents' folders, and reads what the agents deliver there."""
+
+    async def connect(self) -> None:
+        """Create an agent for the first office of each system once the gateway answers."""
+        await self.axis.ready()
+        self._agents = {system.system_id: _agent(self.axis, system) for system in self.axis.systems}
+        self._given: set[str] = set()
+        self._dropped = 0
+
+    async def send(self, system_id: str, package: bytes) -> bool | Refusal:
+        """Drop a package, run the agent, and return the result by the folder in which it ended.
+
+        A file that is no valid package is refused by the agent itself.
+        """
+        self._dropped += 1
+        name = f"{self._dropped:03}"
+        return await asyncio.to_thread(self._send, self._agents[system_id], name, package)
+
+    async def receive(self, system_id: str, count: int) -> list[tuple[UUID, bytes]]:
+        """Run the agent until it has received ``count`` deliveries; read them from its folders."""
+        return await asyncio.to_thread(self._receive, self._agents[system_id], count)
+
+    def _send(self, agent: Agent, name: str, package: bytes) -> bool | Refusal:
+        places = agent.places
+        (places.outbox / f"{name}.edxml").write_bytes(package)
+        with agent.sending() as sender:
+            until = time.monotonic() + _PATIENCE_S
+            while time.monotonic() < until:
+                sender.round()
+                if any(path.name.endswith(name) for path in places.sent.iterdir()):
+                    return True
+                if any(path.name.endswith(name) for path in places.rejected.iterdir()):
+                    return _refused(agent, name)
+                time.sleep(_PAUSE_S)
+        raise TimeoutError(f"{name}.edxml is neither sent nor rejected")
+
+    def _receive(self, agent: Agent, count: int) -> list[tuple[UUID, bytes]]:
+        taken: list[tuple[UUID, bytes]] = []
+        with agent.receiving() as receiver, agent.spool() as spool:
+            until = time.monotonic() + _PATIENCE_S
+            while len(taken) < count:
+                if time.monotonic() > until:
+                    raise TimeoutError(f"{len(taken)} of {count} came")
+                receiver.round(wait_s=1.0)
+                for delivery in spool.all(Delivery):
+                    if delivery.id in self._given or delivery.state not in _ENDED:
+                        continue
+                    self._given.add(delivery.id)
+                    if delivery.state != "done":
+                        raise RuntimeError(f"{delivery.id}: {delivery.told}")
+                    body = _package_of(agent, str(delivery.facts["sha256"]))
+                    taken.append((UUID(delivery.id), body))
+        return taken
+
+
+def _refused(agent: Agent, name: str) -> bool | Refusal:
+    """Return the agent's own refusal, or False if the axis refused the package."""
+    with agent.spool() as spool:
+        job = next(job for job in spool.all(Job) if job.name == name)
+    if job.told is None or job.sha256 is not None:
+        return False
+    return Refusal(code=job.told.code, fault=Fault.INPUT)
+
+
+def _agent(axis: DemoAxis, system: ConnectedSystem) -> Agent:
+    """Create the same files as an enrolment."""
+    settings = axis.settings
+    home, authority = settings.path(f"agents/{system.system_id}"), settings.path("certs")
+    (home / "keys").mkdir(parents=True)
+    first, *others = system.offices
+    certificate, key = axis.files[first]
+    shutil.copy(certificate, home / "keys/office.pem")
+    shutil.copy(key, home / "keys/office.key")
+    (home / "keys/token").write_text(axis.tokens[system.system_id], encoding="ascii")
+    for name in ("anchors", "intermediates", "crls"):
+        shutil.copytree(authority / name, home / "trust" / name)
+    verifier = signer_of(settings, datetime.now(UTC).year).verifier
+    (home / "trust/axis.vkey").write_text(f"{verifier}\n", encoding="utf-8")
+    agent_settings = AgentSettings(
+        url=axis.url,
+        office=first,
+        former=tuple(others),
+        arrived=False,
+        settle_s=0,
+        retry_first_s=0.1,
+        retry_most_s=1.0,
+    )
+    values = {
+        name: value
+        for name, value in msgspec.to_builtins(agent_settings).items()
+        if value is not None
+    }
+    (home / "agent.toml").write_bytes(msgspec.toml.encode(values))
+    return Agent(home)
+
+
+def _package_of(agent: Agent, sha256: str) -> bytes:
+    """Return the exact package from the folder in which the agent saved it."""
+    for folder in (agent.places.inbox, agent.places.sent):
+        for path in folder.rglob("*.edxml"):
+            body = path.read_bytes()
+            if hashlib.sha256(body).hexdigest() == sha256:
+                return body
+    raise FileNotFoundError(sha256)

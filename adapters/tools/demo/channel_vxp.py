@@ -1,0 +1,88 @@
+"""Connects the demo's systems by the VXP API, as present eOffice clients use it."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import json
+import secrets
+from datetime import UTC, datetime
+from typing import Any, Final
+from uuid import UUID
+
+import httpx
+
+from adapters.tools.demo.channels import DemoChannel
+from adapters.tools.demo.installation import DemoAxis
+from adapters.vxp.hashfile import short_hex
+from adapters.vxp.signature import PREFIX, sign_text
+from axis.services.systems.credentials import add_secret
+
+TIMEOUT_S: Final = 120
+
+
+class VxpChannel(DemoChannel):
+    """Behaves like the Java client, with a shared secret for each system."""
+
+    def __init__(self, axis: DemoAxis) -> None:
+        super().__init__(axis)
+        self._secrets = {system_id: secrets.token_hex(32).encode() for system_id in axis.tokens}
+        for system_id, secret in self._secrets.items():
+            add_secret(
+                axis.engine,
+                axis.settings,
+                system_id,
+                secret,
+                days=1,
+                rotate=False,
+                note="demo",
+                by="demo",
+                now=datetime.now(UTC),
+            )
+
+    async def connect(self) -> None:
+        """Connect to the gateway once it answers."""
+        await self.axis.ready()
+        self._client = await self.stack.enter_async_context(
+            httpx.AsyncClient(base_url=f"{self.axis.url}/vxp", timeout=TIMEOUT_S, trust_env=False)
+        )
+
+    async def send(self, system_id: str, package: bytes) -> bool:
+        """Send a package with a short hash and an appended line end, like the client."""
+        answer = await self._ask(
+            system_id,
+            "sendEdoc",
+            package + b"\r\n",
+            {"messagetype": "edoc", "hash-file": short_hex(hashlib.sha256(package).digest())},
+        )
+        return bool(answer["status"] == "OK")
+
+    async def receive(self, system_id: str, count: int) -> list[tuple[UUID, bytes]]:
+        """Poll both lists until ``count`` deliveries have come."""
+        received: list[tuple[UUID, bytes]] = []
+        while len(received) < count:
+            for kind in ("edoc", "status"):
+                answer = await self._ask(
+                    system_id, "getReceivedEdocList", b"{}", {"messagetype": kind}
+                )
+                for row in answer["data"]:
+                    doc_id = {"docId": row["docId"]}
+                    fetched = await self._ask(system_id, "getEdoc", b"{}", doc_id)
+                    done = doc_id | {"status": "done"}
+                    await self._ask(system_id, "updateStatus", b"{}", done)
+                    received.append((UUID(row["docId"]), base64.b64decode(fetched["data"])))
+        return received
+
+    async def _ask(
+        self, system_id: str, operation: str, body: bytes, parameters: dict[str, str]
+    ) -> Any:
+        named = {PREFIX + name: value for name, value in parameters.items()}
+        named[f"{PREFIX}systemid"] = system_id
+        text = json.dumps(named, separators=(",", ":"))
+        headers = named | {
+            "XroadVnpt-sign-header-key": ";".join(name.removeprefix(PREFIX) for name in named),
+            "XroadVnpt-sign-header": text,
+            "XroadVnpt-hash-header": sign_text(self._secrets[system_id], text.encode()),
+        }
+        answer = await self._client.post(f"/{operation}", headers=headers, content=body)
+        return answer.raise_for_status().json()

@@ -1,0 +1,110 @@
+"""An axis of the demo, with its offices and processes."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import threading
+from collections.abc import Sequence
+from contextlib import ExitStack
+from datetime import UTC, datetime
+from typing import Final
+
+import httpx
+import msgspec
+
+from adapters import processes as adapter_processes
+from adapters.tools.country import (
+    ConnectedSystem,
+    build_country,
+    issue_certificates,
+    issue_tokens,
+    read_signer,
+)
+from adapters.tools.demo.country import OFFICES, SYSTEMS
+from axis.services.installation.resources import open_database
+from axis.settings import Settings
+from axis.workers.serve.prepare import prepare
+from axis.workers.serve.processes import processes_of
+from axis.workers.serve.supervise import Supervisor
+
+START_S: Final = 120.0
+
+
+class DemoAxis:
+    """An axis; its offices have signing keys, and its systems have tokens."""
+
+    def __init__(
+        self,
+        settings: Settings,
+        systems: Sequence[ConnectedSystem] = SYSTEMS,
+        *,
+        offices: str = OFFICES,
+        name: str = "Demo",
+    ) -> None:
+        """Create all files, and a database with these systems and the offices of a CSV file.
+
+        ``name`` is that of the authority which certifies the offices.
+        """
+        now = datetime.now(UTC).replace(microsecond=0)
+        self.settings = settings
+        self.systems = systems
+        self.url = f"http://{settings.gateway.host}:{settings.gateway.port}"
+        prepare(settings)
+        settings.path("axis.toml").write_bytes(msgspec.toml.encode(settings))
+        self.engine = open_database(settings.database_url)
+        build_country(self.engine, offices, systems, now=now)
+        signing = {code: [code] for system in systems for code in system.offices}
+        self.files = issue_certificates(
+            self.engine, settings.path("certs"), signing, name=name, now=now
+        )
+        self.signers = {code: read_signer(*files) for code, files in self.files.items()}
+        self.tokens = issue_tokens(self.engine, settings, [system.system_id for system in systems])
+        self._running = ExitStack()
+
+    def start(self, *names: str) -> None:
+        """Start all processes; with ``names``, only these and the relay, without their logs."""
+        targets = processes_of(self.settings, adapter_processes)
+        if names:
+            targets = {
+                name: target
+                for name, target in targets.items()
+                if name in names or name.startswith("relay-")
+            }
+        supervisor = Supervisor(self.settings, targets, before=be_quiet if names else None)
+        self._running.callback(supervisor.stop)
+        supervisor.start()
+        # As in `axis serve`, a process that ends is named and started again.
+        stop = threading.Event()
+        watching = threading.Thread(target=supervisor.watch, args=(stop,), daemon=True)
+        watching.start()
+        self._running.callback(watching.join)
+        self._running.callback(stop.set)
+
+    async def ready(self) -> None:
+        """Wait until the HTTP API answers.
+
+        Raises:
+            TimeoutError: it did not answer in time.
+        """
+        async with (
+            asyncio.timeout(START_S),
+            httpx.AsyncClient(base_url=self.url, trust_env=False) as client,
+        ):
+            while True:
+                try:
+                    await client.get("/v1/openapi.json")
+                except httpx.TransportError:
+                    await asyncio.sleep(0.2)
+                else:
+                    return
+
+    def stop(self) -> None:
+        """Stop the processes and close the database."""
+        self._running.close()
+        self.engine.dispose()
+
+
+def be_quiet(_settings: Settings, _process: str) -> None:
+    """Log nothing from this process."""
+    logging.disable(logging.ERROR)

@@ -1,0 +1,114 @@
+"""Runs the demo: starts its servers, sends a day's documents, verifies the ledger, cleans up."""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack, nullcontext
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Final
+
+from adapters.tools.demo.channel_amqp import AmqpChannel
+from adapters.tools.demo.channel_folder import FolderChannel
+from adapters.tools.demo.channel_rest import RestChannel
+from adapters.tools.demo.channel_vxp import VxpChannel
+from adapters.tools.demo.channels import DemoChannel
+from adapters.tools.demo.country import SYSTEMS
+from adapters.tools.demo.evidence import show_history, verify_ledger
+from adapters.tools.demo.installation import DemoAxis
+from adapters.tools.demo.sample_packages import SamplePackages
+from adapters.tools.demo.sending import DemoOffices
+from adapters.tools.demo.signed_documents import show_signed_documents
+from adapters.tools.demo.steps import Teller, tell
+from axis.directory.values import ReceivesBy
+from axis.errors import Lang
+from axis.operations.embedded.ports import free_ports
+from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
+from axis.sections import MetricSettings
+from axis.settings import AmqpSettings, GatewaySettings, HubSettings, Settings
+
+#: The protocols by name. Without one, the demo calls the axis's services directly.
+DOORS: Final[Mapping[str, type[DemoChannel]]] = {
+    "amqp": AmqpChannel,
+    "folder": FolderChannel,
+    "rest": RestChannel,
+    "vxp": VxpChannel,
+}
+
+
+def run_demo(
+    home: Path,
+    samples: Path | None,
+    *,
+    lang: Lang,
+    echo: Callable[[str], None],
+    door: str | None = None,
+    broker_url: str | None = None,
+) -> list[str]:
+    """Run the demo in a new folder ``home`` and return the failed checks.
+
+    With a ``door`` of :data:`DOORS`, every document is sent by that protocol.
+    Without a ``broker_url``, which names an empty virtual host, the demo starts its own RabbitMQ.
+
+    Raises:
+        NoRabbitMQError: there is no RabbitMQ on this machine.
+    """
+    shutil.rmtree(home, ignore_errors=True)
+    home.mkdir(parents=True)
+    teller = Teller(lang, echo)
+    teller.head("Starting RabbitMQ", "Khởi động RabbitMQ")
+    kind = DOORS[door] if door else None
+    by_amqp = kind is not None and kind.by_amqp
+    with ExitStack() as stack:
+        management = ""
+        if broker_url is None:
+            broker = stack.enter_context(
+                PrivateRabbitMQ(home / "rabbitmq", disposable=True, management=by_amqp)
+            )
+            broker_url, management = broker.url, broker.management_url if by_amqp else ""
+        settings = Settings(
+            home=str(home),
+            amqp=AmqpSettings(url=broker_url),
+            gateway=GatewaySettings(port=free_ports(1)[0]),
+            metrics=MetricSettings(port=0),
+            hub=HubSettings(management=management, refresh_s=0.5),
+        )
+        teller.head(
+            "A small country: the Government Office, a province, three communes",
+            "Một đất nước nhỏ: Văn phòng Chính phủ, một tỉnh, ba xã",
+        )
+        systems = SYSTEMS
+        if by_amqp:
+            systems = tuple(replace(system, receives_by=ReceivesBy.AMQP) for system in SYSTEMS)
+        axis = DemoAxis(settings, systems)
+        stack.callback(axis.stop)
+        opened = kind(axis) if kind else None
+        if door:
+            teller.note(f"cổng {door}" if lang == "vi" else f"the door is {door}")
+        # Without a door, the offices need neither the HTTP nor the AMQP API.
+        axis.start(*() if door else ("notary", "clock"))
+        papers = SamplePackages(samples, now=datetime.now(UTC))
+        source = papers.samples or "–"
+        teller.note(f"gói tin mẫu: {source}" if lang == "vi" else f"sample packages: {source}")
+        names = asyncio.run(_day(axis, papers, teller, opened))
+        teller.head(
+            "7. The ledger, every row and hash up to the signed root",
+            "7. Sổ cái, từng dòng và mã băm tới gốc đã ký",
+        )
+        verify_ledger(axis, teller)
+        for name in names:
+            teller.head(f"axis trace {name}", f"axis trace {name}")
+            show_history(axis, name, teller)
+    return teller.wrong
+
+
+async def _day(
+    axis: DemoAxis, papers: SamplePackages, teller: Teller, door: DemoChannel | None
+) -> list[str]:
+    async with door or nullcontext(), DemoOffices(axis, door) as offices:
+        names = await tell(offices, papers, teller)
+        await show_signed_documents(axis, offices, teller)
+        return names

@@ -1,0 +1,197 @@
+"""Acts as the offices' systems in the demo: signs and sends, receives and confirms."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Protocol, Self
+from uuid import UUID
+
+from adapters.tools.demo.channels import DemoChannel
+from adapters.tools.demo.country import system_of
+from adapters.tools.demo.queues import system_queues
+from axis.broker.connection import connected, open_channel
+from axis.broker.publisher import Publisher
+from axis.broker.topology import declare_topology
+from axis.delivery.ids import package_id_of
+from axis.delivery.values import Package
+from axis.directory.values import ReceivesBy
+from axis.errors import Refusal
+from axis.services.deliveries.mailbox import confirm, fetch, show_delivery, waiting
+from axis.services.installation.resources import open_bodies, open_sealer
+from axis.services.packages.intake import submit
+from axis.services.packages.waiting import wait_for_verdicts
+from axis.settings import Settings
+from axis.trust.sign import Signer, sign
+
+if TYPE_CHECKING:
+    from sqlalchemy import Engine
+
+#: Long, because the first answer waits until all processes have started.
+ANSWER_TIMEOUT_S = 120.0
+
+
+class Installed(Protocol):
+    """An axis whose offices send: its settings, its database, and the signers by office."""
+
+    settings: Settings
+    engine: Engine
+    signers: dict[str, Signer]
+
+
+class DemoOffices:
+    """Sends and receives for every office of the demo."""
+
+    def __init__(self, axis: Installed, door: DemoChannel | None = None) -> None:
+        """Open the body store; without a ``door`` the axis's functions are called directly."""
+        self.settings = axis.settings
+        self.engine = axis.engine
+        self._door = door
+        self._signers = axis.signers
+        self._bodies = open_bodies(axis.settings)
+        self._sealer = open_sealer(axis.settings)
+        self._stack = AsyncExitStack()
+        self._publisher: Publisher | None = None
+
+    async def __aenter__(self) -> Self:
+        connection = await self._stack.enter_async_context(
+            connected(self.settings.amqp.url, name="axis demo")
+        )
+        channel = await open_channel(connection, confirms=True)
+        await declare_topology(channel)
+        self._publisher = Publisher(channel, window=10, timeout_s=30)
+        return self
+
+    async def __aexit__(self, *_error: object) -> None:
+        await self._stack.aclose()
+
+    def sign(self, office: str, package: bytes) -> bytes:
+        """Return the package signed with the office's key."""
+        return sign(package, self._signers[office])
+
+    async def send(self, office: str, package: bytes) -> Package:
+        """Submit a package from the office's system and return the recorded verdict.
+
+        Raises:
+            TimeoutError: there was no answer in time.
+            RuntimeError: the API's answer differs from the recorded verdict.
+        """
+        if self._door is not None:
+            return await self._send_through(self._door, office, package)
+        assert self._publisher is not None  # noqa: S101  it was entered
+        ticket = await submit(
+            _whole(package),
+            system_id=system_of(office).system_id,
+            door="demo",
+            now=datetime.now(UTC),
+            bodies=self._bodies,
+            publisher=self._publisher,
+            max_bytes=self.settings.limits.package_bytes,
+        )
+        found = await asyncio.to_thread(
+            wait_for_verdicts, self.engine, [ticket.package_id], timeout_s=ANSWER_TIMEOUT_S
+        )
+        if ticket.package_id not in found:
+            raise TimeoutError
+        return found[ticket.package_id]
+
+    async def _send_through(self, door: DemoChannel, office: str, package: bytes) -> Package:
+        system_id = system_of(office).system_id
+        async with asyncio.timeout(ANSWER_TIMEOUT_S):
+            accepted = await door.send(system_id, package)
+        digest = hashlib.sha256(package).digest()
+        package_id = package_id_of(system_id, digest)
+        if isinstance(accepted, Refusal):
+            now = datetime.now(UTC)
+            return Package(
+                id=package_id,
+                system_id=system_id,
+                digest=digest,
+                size_bytes=len(package),
+                door="–",
+                received_at=now,
+                decided_at=now,
+                accepted=False,
+                refusal=accepted,
+            )
+        found = await asyncio.to_thread(
+            wait_for_verdicts, self.engine, [package_id], timeout_s=ANSWER_TIMEOUT_S
+        )
+        if package_id not in found:
+            raise TimeoutError
+        if found[package_id].accepted is not accepted:
+            raise RuntimeError("the door answered otherwise than the records")
+        return found[package_id]
+
+    async def receive(
+        self, system_id: str, receives_by: ReceivesBy, count: int
+    ) -> list[tuple[str, bytes]]:
+        """Receive and confirm ``count`` packages for a system, by its own way of receiving.
+
+        Returns:
+            the address and the bytes of each.
+
+        Raises:
+            TimeoutError: fewer arrived in time.
+        """
+        async with asyncio.timeout(ANSWER_TIMEOUT_S):
+            if self._door is not None:
+                return [
+                    (await self._address(system_id, delivery_id), package)
+                    for delivery_id, package in await self._door.receive(system_id, count)
+                ]
+            if receives_by is ReceivesBy.AMQP:
+                return await self._consume(system_id, count)
+            return await self._poll(system_id, count)
+
+    async def _address(self, system_id: str, delivery_id: UUID) -> str:
+        found = await asyncio.to_thread(
+            show_delivery, self.engine, delivery_id=delivery_id, system_id=system_id
+        )
+        return found.delivery.address
+
+    async def _consume(self, system_id: str, count: int) -> list[tuple[str, bytes]]:
+        received: list[tuple[str, bytes]] = []
+        async with system_queues(self.settings.amqp.url, system_id) as queues:
+            while len(received) < count:
+                offered = await queues.next(timeout_s=1.0)
+                if offered is not None:
+                    received.append(await self.take(system_id, offered.notice.delivery_id))
+                    await queues.done(offered)
+        return received
+
+    async def _poll(self, system_id: str, count: int) -> list[tuple[str, bytes]]:
+        received: list[tuple[str, bytes]] = []
+        while len(received) < count:
+            found = await asyncio.to_thread(waiting, self.engine, system_id)
+            received += [await self.take(system_id, row.delivery.id) for row in found]
+            if not found:
+                await asyncio.sleep(0.05)
+        return received
+
+    async def take(self, system_id: str, delivery_id: UUID) -> tuple[str, bytes]:
+        """Fetch and confirm a delivery for a system; return its address and its bytes."""
+
+        def take() -> tuple[str, bytes]:
+            now = datetime.now(UTC)
+            delivery, package = fetch(
+                self.engine,
+                self._bodies,
+                self._sealer,
+                delivery_id=delivery_id,
+                system_id=system_id,
+                now=now,
+            )
+            confirm(
+                self.engine, self._sealer, delivery_id=delivery_id, system_id=system_id, now=now
+            )
+            return delivery.address, package
+
+        return await asyncio.to_thread(take)
+
+
+async def _whole(package: bytes) -> AsyncIterator[bytes]:
+    yield package

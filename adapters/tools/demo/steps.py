@@ -1,0 +1,202 @@
+"""The steps of the demo; every step reports whether its checks passed."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+
+from adapters.tools.demo.country import CENTRE, COMMUNES, PROVINCE, SYSTEMS, system_of
+from adapters.tools.demo.sample_packages import SamplePackage, SamplePackages
+from adapters.tools.demo.sending import DemoOffices
+from axis.delivery.values import Package
+from axis.envelope.values import DocumentEnvelope, StatusCode
+from axis.errors import Lang
+from axis.services.deliveries.mailbox import waiting
+
+
+@dataclass(slots=True)
+class Teller:
+    """Prints the demo's steps in one language, and collects failed checks."""
+
+    lang: Lang
+    echo: Callable[[str], None]
+    wrong: list[str] = field(default_factory=list)
+
+    def head(self, en: str, vi: str) -> None:
+        """Print the title of a step."""
+        self.echo(f"\n— {vi if self.lang == 'vi' else en}")
+
+    def note(self, text: str) -> None:
+        """Print a line."""
+        self.echo(f"  {text}")
+
+    def check(self, right: bool, en: str, vi: str) -> None:
+        """Print the result of a check, and keep it if it failed."""
+        text = vi if self.lang == "vi" else en
+        self.echo(f"  {'✓' if right else '✗'} {text}")
+        if not right:
+            self.wrong.append(text)
+
+
+async def tell(offices: DemoOffices, papers: SamplePackages, teller: Teller) -> list[str]:
+    """Run all steps; return the documents' names, to trace them."""
+    everyone = (PROVINCE, *COMMUNES)
+    directive = papers.directive(CENTRE, everyone)
+    assert isinstance(directive.envelope, DocumentEnvelope)  # noqa: S101
+    await _directive(offices, directive, everyone, teller)
+    await _statuses(offices, papers, directive.envelope, teller)
+    report = await _report(offices, papers, teller)
+    await _recall(offices, papers, directive.envelope, everyone, teller)
+    await _malformed(offices, directive, teller)
+    return [directive.envelope.code.sign, report]
+
+
+async def _directive(
+    offices: DemoOffices, paper: SamplePackage, to: Sequence[str], teller: Teller
+) -> None:
+    teller.head(
+        "1. The Government Office sends an urgent directive to the province and all communes",
+        "1. Văn phòng Chính phủ gửi văn bản chỉ đạo khẩn tới tỉnh và tất cả các xã",
+    )
+    signed = offices.sign(CENTRE, paper.package)
+    answer = await offices.send(CENTRE, signed)
+    _accepted(teller, answer)
+    received = await _receive(offices, to)
+    _same_bytes(teller, received, signed, to)
+    again = await offices.send(CENTRE, signed)
+    teller.check(
+        again == answer and not await _left(offices),
+        "sent a second time: the same answer, no second delivery",
+        "gửi lại lần nữa: cùng một câu trả lời, không giao thêm lần hai",
+    )
+
+
+async def _statuses(
+    offices: DemoOffices, papers: SamplePackages, about: DocumentEnvelope, teller: Teller
+) -> None:
+    teller.head(
+        "2. The province reports that it arrived (01) and was registered (03)",
+        "2. Tỉnh báo đã đến (01) và đã vào sổ (03)",
+    )
+    for code, text in (
+        (StatusCode.ARRIVED, "Đã đến - phần mềm đã nhận, văn thư chưa xử lý"),
+        (StatusCode.REGISTERED, "Đã tiếp nhận, vào sổ văn bản đến"),
+    ):
+        paper = papers.status(code, reporter=PROVINCE, about=about, text=text)
+        signed = offices.sign(PROVINCE, paper.package)
+        _accepted(teller, await offices.send(PROVINCE, signed))
+        _same_bytes(teller, await _receive(offices, (CENTRE,)), signed, (CENTRE,))
+
+
+async def _report(offices: DemoOffices, papers: SamplePackages, teller: Teller) -> str:
+    teller.head("3. A commune reports up to the centre", "3. Một xã gửi báo cáo lên trung ương")
+    commune = COMMUNES[2]
+    paper = papers.report(commune, CENTRE)
+    assert isinstance(paper.envelope, DocumentEnvelope)  # noqa: S101
+    signed = offices.sign(commune, paper.package)
+    _accepted(teller, await offices.send(commune, signed))
+    _same_bytes(teller, await _receive(offices, (CENTRE,)), signed, (CENTRE,))
+    return paper.envelope.code.sign
+
+
+async def _recall(
+    offices: DemoOffices,
+    papers: SamplePackages,
+    about: DocumentEnvelope,
+    to: Sequence[str],
+    teller: Teller,
+) -> None:
+    teller.head(
+        "4. The Government Office recalls the directive; the province agrees (15)",
+        "4. Văn phòng Chính phủ thu hồi văn bản; tỉnh đồng ý (15)",
+    )
+    signed = offices.sign(CENTRE, papers.recall(CENTRE, tuple(to)).package)
+    _accepted(teller, await offices.send(CENTRE, signed))
+    _same_bytes(teller, await _receive(offices, to), signed, to)
+    paper = papers.status(
+        StatusCode.CHANGE_AGREED,
+        reporter=PROVINCE,
+        about=about,
+        text="Đồng ý yêu cầu lấy lại văn bản",
+    )
+    signed = offices.sign(PROVINCE, paper.package)
+    _accepted(teller, await offices.send(PROVINCE, signed))
+    _same_bytes(teller, await _receive(offices, (CENTRE,)), signed, (CENTRE,))
+
+
+async def _malformed(offices: DemoOffices, directive: SamplePackage, teller: Teller) -> None:
+    teller.head("5. Three packages that must not pass", "5. Ba gói tin không được phép đi qua")
+    signed = offices.sign(CENTRE, directive.package)
+    cut = signed[: len(signed) // 2]
+    nobody = directive.package.replace(
+        f"OrganId>{COMMUNES[0]}<".encode(), b"OrganId>000.99.99.X99<"
+    )
+    altered = signed.replace("kết nối, liên thông".encode(), "ngắt kết nối, liên".encode(), 1)
+    for package, code, en, vi in (
+        (cut, "envelope.truncated", "cut off in the middle", "bị cắt giữa chừng"),
+        (
+            offices.sign(CENTRE, nobody),
+            "recipient.unknown",
+            "addressed to an office that nobody knows",
+            "gửi tới đơn vị không tồn tại",
+        ),
+        (
+            altered,
+            "signature.digest-mismatch",
+            "altered after it was signed",
+            "bị sửa sau khi ký",
+        ),
+    ):
+        answer = await offices.send(CENTRE, package)
+        refusal = answer.refusal
+        teller.check(refusal is not None and refusal.code == code, en, vi)
+        if refusal is not None:
+            place = refusal.place.xpath if refusal.place else None
+            teller.note(f"  {refusal.code}: {refusal.text(teller.lang)}")
+            if place:
+                teller.note(f"  {place}")
+            teller.note(f"  → {refusal.hint(teller.lang)}")
+    teller.check(
+        not await _left(offices),
+        "nothing of them was delivered",
+        "không gói nào trong số đó được giao",
+    )
+
+
+def _accepted(teller: Teller, answer: Package) -> None:
+    teller.check(
+        answer.accepted,
+        f"accepted: {answer.id}",
+        f"đã tiếp nhận: {answer.id}",
+    )
+    if answer.refusal is not None:
+        teller.note(f"{answer.refusal.code}: {answer.refusal.text(teller.lang)}")
+
+
+def _same_bytes(
+    teller: Teller, received: Sequence[tuple[str, bytes]], signed: bytes, to: Sequence[str]
+) -> None:
+    digest = hashlib.sha256(signed).hexdigest()[:12]
+    teller.check(
+        sorted(received) == sorted((code, signed) for code in to),
+        f"{len(received)} of {len(to)} addressees have it, byte for byte ({digest})",
+        f"{len(received)}/{len(to)} nơi nhận đã có, nguyên vẹn từng byte ({digest})",
+    )
+
+
+async def _receive(offices: DemoOffices, to: Sequence[str]) -> list[tuple[str, bytes]]:
+    received = []
+    for system in SYSTEMS:
+        count = sum(1 for code in to if system_of(code) is system)
+        if count:
+            received += await offices.receive(system.system_id, system.receives_by, count)
+    return received
+
+
+async def _left(offices: DemoOffices) -> bool:
+    for system in SYSTEMS:
+        if await asyncio.to_thread(waiting, offices.engine, system.system_id):
+            return True
+    return False

@@ -1,0 +1,119 @@
+"""Measures how fast the connected system takes documents that arrive all at once."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import time
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass
+from datetime import datetime
+from typing import Any, Final
+from uuid import UUID
+
+from adapters.tools.demo.country import CENTRE, PROVINCE
+from adapters.tools.demo.sending import DemoOffices
+from adapters.tools.documents import document
+from adapters.tools.ready.practice import PracticeAxis
+from adapters.tools.ready.words import Words
+from axis.delivery.values import Delivery
+from axis.envelope.writer import encode
+from axis.errors import Lang
+from axis.services.packages.results import load_verdicts
+
+#: No measurement takes longer.
+MOST_SECONDS: Final = 600.0
+
+#: As large as a typical package.
+_CONTENT: Final = b"0123456789abcdef" * 6250
+_AT_ONCE: Final = 16  #: documents that are being sent
+_LOOK_S: Final = 0.5
+
+_TEXT: Final = Words(
+    "load: {documents} documents of 100 kB arrived in {arrival_s} s; {confirmed} confirmed, "
+    "{per_second} a second; time until confirmation: p50 {p50_s} s, p99 {p99_s} s",
+    "tải: {documents} văn bản 100 kB đến trong {arrival_s} giây; {confirmed} đã xác nhận, "
+    "{per_second} mỗi giây; thời gian đến khi xác nhận: p50 {p50_s} giây, p99 {p99_s} giây",
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Load:
+    """How fast a system took documents."""
+
+    documents: int
+    arrival_s: float  #: between the first and the last arrival; the system cannot be faster
+    confirmed: int
+    per_second: float  #: confirmed, from the first arrival to the last confirmation
+    p50_s: float | None  #: from a document's arrival until it is confirmed; None: none was
+    p99_s: float | None
+
+    @property
+    def has_passed(self) -> bool:
+        """Whether everything was confirmed."""
+        return self.confirmed == self.documents
+
+    def line(self, lang: Lang) -> str:
+        """Return the figures for people."""
+        return _TEXT.in_language(lang).format_map(self.row())
+
+    def row(self) -> dict[str, Any]:
+        """Return the figures for programs."""
+        return asdict(self)
+
+
+async def measure(axis: PracticeAxis, documents: int, *, patience_s: float) -> Load:
+    """Send documents to the system, and wait until it has confirmed them.
+
+    Ends after :data:`MOST_SECONDS`, or when the system has confirmed nothing for ``patience_s``.
+    """
+    until = time.monotonic() + MOST_SECONDS
+    async with DemoOffices(axis) as offices:
+        limit = asyncio.Semaphore(_AT_ONCE)
+        first = time.time_ns()
+
+        async def send(number: int) -> UUID:
+            async with limit:
+                envelope = document(number, CENTRE, [PROVINCE], subject="V/v đo tải")
+                package = encode(envelope, {"1": _CONTENT})
+                signed = await asyncio.to_thread(offices.sign, CENTRE, package)
+                return (await offices.send(CENTRE, signed)).id
+
+        ids = await asyncio.gather(*(send(first + number) for number in range(documents)))
+    confirmed, since = 0, time.monotonic()
+    while True:
+        verdicts = await asyncio.to_thread(load_verdicts, axis.engine, ids)
+        load = summarize([verdicts[package_id].deliveries[0] for package_id in ids])
+        now = time.monotonic()
+        if load.confirmed > confirmed:
+            confirmed, since = load.confirmed, now
+        if load.has_passed or now > min(until, since + patience_s):
+            return load
+        await asyncio.sleep(_LOOK_S)
+
+
+def summarize(deliveries: Sequence[Delivery]) -> Load:
+    """Return the figures of deliveries, at least one."""
+    arrivals = [delivery.routed_at for delivery in deliveries]
+    begin = min(arrivals)
+    times: list[float] = []
+    ends: list[datetime] = []
+    for delivery in deliveries:
+        if delivery.confirmed_at is not None:
+            times.append((delivery.confirmed_at - delivery.routed_at).total_seconds())
+            ends.append(delivery.confirmed_at)
+    times.sort()
+    taken_s = (max(ends) - begin).total_seconds() if ends else 0.0
+    return Load(
+        documents=len(deliveries),
+        arrival_s=round((max(arrivals) - begin).total_seconds(), 1),
+        confirmed=len(times),
+        per_second=round(len(times) / taken_s, 1) if taken_s else 0.0,
+        p50_s=_share(times, 0.50),
+        p99_s=_share(times, 0.99),
+    )
+
+
+def _share(times: Sequence[float], share: float) -> float | None:
+    """Return the time within which this share was confirmed."""
+    return round(times[math.ceil(len(times) * share) - 1], 2) if times else None

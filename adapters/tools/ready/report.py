@@ -1,0 +1,123 @@
+"""Writes results for people, and the report that the practice axis signs."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any, Final
+
+from adapters.tools.ready.load import Load
+from adapters.tools.ready.practice import PracticeAxis
+from adapters.tools.ready.run import Result
+from adapters.tools.ready.stage import Fault
+from adapters.tools.ready.words import Words
+from axis import __version__
+from axis.errors import Lang
+from axis.formats.bounded import read_file
+from axis.formats.sanitizing import one_line
+from axis.ledger.note import Note, VerifierKey, parse_note, verify_note
+from axis.services.ledger.signing import signer_named
+
+#: The name of the key that signs reports.
+_SIGNER: Final = "axis-ready"
+_ANSWER: Final = 400  #: characters of an answer that are shown
+_ESCAPED: Final = re.compile(r"\\u([0-9a-f]{4})")
+
+_PASSED: Final = Words("passed", "đạt")
+_FAILED: Final = Words("FAILED", "CHƯA ĐẠT")
+_SKIPPED: Final = Words("not played", "chưa chạy")
+_REQUEST: Final = Words("request", "lệnh gọi")
+_ANSWERED: Final = Words("answer", "trả lời")
+_FIX: Final = Words("fix", "cách sửa")
+_SUM: Final = Words(
+    "{passed} of {all} situations passed", "đạt {passed} trên tổng số {all} tình huống"
+)
+
+
+def lines_of(result: Result, lang: Lang) -> Iterator[str]:
+    """Yield a result as a row of a table, and below it the explanation of a fault."""
+    word = _PASSED if result.has_passed else _FAILED if result.is_played else _SKIPPED
+    title = result.situation.title.in_language(lang)
+    yield f"{word.in_language(lang):<10}  {result.situation.name:<22}  {title}"
+    if result.fault is not None:
+        for name, text in _explain(result, result.fault, lang):
+            yield one_line(f"{'':<10}  {name}: {text}")
+        yield f"{'':<12}{result.situation.hint.in_language(lang)}"
+
+
+def summary_of(results: Sequence[Result], lang: Lang) -> str:
+    """Return how many situations passed."""
+    passed = sum(result.has_passed for result in results)
+    return _SUM.in_language(lang).format(passed=passed, all=len(results))
+
+
+def row_of(result: Result) -> Mapping[str, Any]:
+    """Return a result for programs."""
+    fault, hint = result.fault, result.situation.hint
+    row: dict[str, Any] = {
+        "situation": result.situation.name,
+        "passed": result.has_passed,
+        "played": result.is_played,
+        "seconds": round(result.seconds, 1),
+        "fault": fault and fault.code,
+        "mistake": result.mistake and result.mistake.code,
+    }
+    if fault is not None:
+        row |= {
+            "expected": {"en": fault.wants.en, "vi": fault.wants.vi},
+            "fix": {"en": fault.fix.en, "vi": fault.fix.vi},
+            "hint": {"en": hint.en, "vi": hint.vi},
+            "request": fault.call and fault.call.request,
+            "status": fault.call and fault.call.status,
+            "answer": fault.call and fault.call.answer,
+        }
+    return row
+
+
+def write_report(
+    axis: PracticeAxis,
+    results: Sequence[Result],
+    path: Path,
+    lang: Lang,
+    *,
+    load: Load | None = None,
+) -> str:
+    """Write the signed report; return the key that verifies it."""
+    signer = signer_named(axis.settings, _SIGNER)
+    rows = [line for result in results for line in lines_of(result, lang)]
+    if load is not None:
+        rows.append(load.line(lang))
+    head = f"axis ready {__version__}  {datetime.now(UTC):%Y-%m-%d %H:%M} UTC"
+    text = "\n".join([head, *rows, summary_of(results, lang), ""])
+    path.write_text(str(Note(text=text, signatures=(signer.sign(text),))), encoding="utf-8")
+    return str(signer.verifier)
+
+
+def read_report(path: Path, key: VerifierKey) -> str:
+    """Return the text of a report.
+
+    Raises:
+        AxisError: it is no report, or was changed after it was signed with this key.
+    """
+    note = parse_note(read_file(path))
+    verify_note(note, [key])
+    return note.text
+
+
+def _explain(result: Result, fault: Fault, lang: Lang) -> Iterator[tuple[str, str]]:
+    yield fault.code, fault.wants.in_language(lang)
+    mistake = result.mistake
+    if mistake is not None and mistake.code != fault.code:
+        title = result.situation.title.in_language(lang)
+        yield mistake.code, mistake.does.in_language(lang).format(title=title)
+    if fault.call is not None:
+        yield _REQUEST.in_language(lang), fault.call.request
+        # VXP answers are written in ASCII, with escapes for Vietnamese letters.
+        said = _ESCAPED.sub(lambda found: chr(int(found[1], 16)), fault.call.answer)
+        # Answers by AMQP have no status.
+        status = f"HTTP {fault.call.status} " if fault.call.status or not said else ""
+        answer = f"{status}{said[:_ANSWER]}".rstrip()
+        yield _ANSWERED.in_language(lang), answer
+    yield _FIX.in_language(lang), fault.fix.in_language(lang)

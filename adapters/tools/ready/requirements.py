@@ -1,0 +1,201 @@
+"""What a vendor's system must do, and what to correct if it does not."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final
+
+from adapters.tools.ready.records import (
+    Records,
+    all_answered,
+    all_confirmed,
+    all_fetched,
+    all_reported,
+    all_taken,
+    all_whole,
+    has_asked,
+    has_parts,
+    has_recalled,
+    has_replied,
+    has_sent,
+    has_sent_again,
+    has_sent_another,
+)
+from adapters.tools.ready.words import Words
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Requirement:
+    """Something that the system must do."""
+
+    code: str  #: names the fault if it does not
+    wants: Words
+    fix: Words
+    is_met: Callable[[Records], bool]
+
+
+FETCHED: Final = Requirement(
+    code="not-fetched",
+    wants=Words("fetch every delivery", "lấy về mọi lượt giao"),
+    fix=Words(
+        "ask for the mailbox regularly (HTTP: GET /v1/mailbox, VXP: getReceivedEdocList for edoc "
+        "and for status, AMQP: consume both queues) and fetch each row; after an error or 503, try "
+        "the same call again",
+        "hỏi hộp thư đều đặn (HTTP: GET /v1/mailbox, VXP: getReceivedEdocList với cả edoc và "
+        "status, AMQP: nhận từ cả hai hàng đợi) và lấy về từng dòng; khi gặp lỗi hoặc 503 thì gọi "
+        "lại đúng lệnh đó",
+    ),
+    is_met=all_fetched,
+)
+WHOLE: Final = Requirement(
+    code="not-whole",
+    wants=Words("fetch again what broke off", "lấy lại phần bị đứt giữa chừng"),
+    fix=Words(
+        "check the length or the SHA-256 before you keep a package, and fetch it again if it is "
+        "not whole; confirm only then",
+        "kiểm tra độ dài hoặc SHA-256 trước khi lưu gói tin, nếu thiếu thì lấy lại; "
+        "chỉ xác nhận sau đó",
+    ),
+    is_met=all_whole,
+)
+CONFIRMED: Final = Requirement(
+    code="not-confirmed",
+    wants=Words("store and confirm every delivery", "lưu và xác nhận mọi lượt giao"),
+    fix=Words(
+        "confirm each delivery by its own id once it is stored (HTTP: POST "
+        "/v1/deliveries/ID/confirm, VXP: updateStatus with its docId and done, AMQP: "
+        "request.confirm)",
+        "xác nhận từng lượt giao theo mã riêng của nó sau khi đã lưu (HTTP: POST "
+        "/v1/deliveries/ID/confirm, VXP: updateStatus với docId của nó và done, AMQP: "
+        "request.confirm)",
+    ),
+    is_met=all_confirmed,
+)
+REPORTED: Final = Requirement(
+    code="not-reported",
+    wants=Words(
+        "report a status for every office addressed (01 on arrival, 03 when registered)",
+        "báo trạng thái cho từng đơn vị nhận (01 khi đến, 03 khi vào sổ)",
+    ),
+    fix=Words(
+        "send a status package for each delivery; From is the office that received it, "
+        "ResponseFor has OrganId, Code and DocumentId exactly as in the document",
+        "gửi một gói trạng thái cho mỗi lượt giao; From là đơn vị đã nhận, ResponseFor ghi "
+        "OrganId, Code và DocumentId đúng như trong văn bản",
+    ),
+    is_met=all_reported,
+)
+ANSWERED: Final = Requirement(
+    code="not-answered",
+    wants=Words(
+        "answer the request: 15 agreed or 16 refused",
+        "trả lời yêu cầu: 15 đồng ý hoặc 16 từ chối",
+    ),
+    fix=Words(
+        "show the request to the clerk, and send a status package with 15 or 16 about the document "
+        "that it changes",
+        "hiện yêu cầu cho văn thư, rồi gửi gói trạng thái 15 hoặc 16 về chính văn bản bị thay đổi",
+    ),
+    is_met=all_answered,
+)
+SENT: Final = Requirement(
+    code="not-sent",
+    wants=Words(
+        "send a document to 000.00.00.G22 (now, in your system)",
+        "gửi một văn bản tới 000.00.00.G22 (ngay bây giờ, trên hệ thống của bạn)",
+    ),
+    fix=Words(
+        "write a document to 000.00.00.G22, sign it and send it (HTTP: POST /v1/packages, "
+        "VXP: sendEdoc, AMQP: submit)",
+        "soạn văn bản gửi 000.00.00.G22, ký và gửi đi (HTTP: POST /v1/packages, VXP: sendEdoc, "
+        "AMQP: submit)",
+    ),
+    is_met=has_sent,
+)
+SENT_ANOTHER: Final = Requirement(
+    code="not-sent",
+    wants=Words(
+        "send one more document to 000.00.00.G22 (now, in your system)",
+        "gửi thêm một văn bản tới 000.00.00.G22 (ngay bây giờ, trên hệ thống của bạn)",
+    ),
+    fix=SENT.fix,
+    is_met=has_sent_another,
+)
+RECALLED: Final = Requirement(
+    code="not-recalled",
+    wants=Words(
+        "recall a document that you sent to 000.00.00.G22 (now, in your system)",
+        "thu hồi một văn bản đã gửi tới 000.00.00.G22 (ngay bây giờ, trên hệ thống của bạn)",
+    ),
+    fix=Words(
+        "send the document again with BussinessDocType 1, its DocumentId in Bussiness/DocumentId "
+        "and a reason",
+        "gửi lại văn bản với BussinessDocType 1, ghi DocumentId của nó trong Bussiness/DocumentId "
+        "và lý do",
+    ),
+    is_met=has_recalled,
+)
+REPLIED: Final = Requirement(
+    code="not-replied",
+    wants=Words(
+        "reply to the document before it is due (now, in your system)",
+        "trả lời văn bản trước hạn (ngay bây giờ, trên hệ thống của bạn)",
+    ),
+    fix=Words(
+        "send a document to 000.00.00.G22 whose ResponseFor has the OrganId, Code and DocumentId "
+        "of the document that it answers",
+        "gửi văn bản tới 000.00.00.G22, phần ResponseFor ghi OrganId, Code và DocumentId của "
+        "văn bản được trả lời",
+    ),
+    is_met=has_replied,
+)
+ASKED: Final = Requirement(
+    code="not-asked",
+    wants=Words(
+        "go on asking for documents while the axis refuses",
+        "tiếp tục hỏi văn bản trong lúc trục từ chối",
+    ),
+    fix=Words(
+        "keep the timer that asks for the mailbox running after any error, and tell a person",
+        "sau mọi lỗi vẫn giữ bộ hẹn giờ hỏi hộp thư chạy tiếp, và báo cho người phụ trách",
+    ),
+    is_met=has_asked,
+)
+SENT_AGAIN: Final = Requirement(
+    code="not-sent-again",
+    wants=Words(
+        "send the same bytes again after the answer was lost",
+        "gửi lại đúng các byte cũ sau khi mất trả lời",
+    ),
+    fix=Words(
+        "store the signed package before you send it, and send that file until there is an answer; "
+        "a package that is built anew is a second one",
+        "lưu gói tin đã ký trước khi gửi, rồi gửi lại đúng tệp đó cho đến khi có trả lời; "
+        "gói tin tạo lại là một gói tin khác",
+    ),
+    is_met=has_sent_again,
+)
+WITH_PARTS: Final = Requirement(
+    code="part-not-fetched",
+    wants=Words("fetch the attachment that travels apart", "lấy cả tệp đính kèm được gửi riêng"),
+    fix=Words(
+        "after the package, fetch each attachment that it names but does not contain (HTTP: GET "
+        "/v1/deliveries/ID/parts, AMQP: request.fetch with part), and confirm only then",
+        "sau gói tin, lấy từng tệp mà nó nêu tên nhưng không chứa (HTTP: GET "
+        "/v1/deliveries/ID/parts, AMQP: request.fetch với part), rồi mới xác nhận",
+    ),
+    is_met=has_parts,
+)
+#: Always required, of what the system does by itself.
+KEPT: Final = Requirement(
+    code="delivery-refused",
+    wants=Words("take every delivery", "tiếp nhận mọi lượt giao"),
+    fix=Words(
+        "your system said that it cannot store the delivery; find out why in its log. "
+        "If a clerk rejects a document, send status 02 instead",
+        "hệ thống của bạn báo không lưu được lượt giao; xem nguyên nhân trong nhật ký của nó. "
+        "Nếu văn thư từ chối văn bản thì gửi trạng thái 02",
+    ),
+    is_met=all_taken,
+)

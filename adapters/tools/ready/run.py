@@ -1,0 +1,107 @@
+"""Plays the situations one after the other, and collects the results."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Final
+
+from adapters.tools.demo.sending import DemoOffices
+from adapters.tools.ready.connecting import wait_for_system
+from adapters.tools.ready.mistakes import Mistake, find_mistake, gather
+from adapters.tools.ready.practice import PracticeAxis
+from adapters.tools.ready.requirements import FETCHED, Requirement
+from adapters.tools.ready.scenario import Situation
+from adapters.tools.ready.sizes import USUAL, Sizes
+from adapters.tools.ready.stage import Fault, FaultError, Patience, Stage
+
+#: A person has this long to connect the system.
+CONNECT_S: Final = 900.0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Result:
+    """What became of a situation."""
+
+    situation: Situation
+    seconds: float = 0.0
+    fault: Fault | None = None
+    mistake: Mistake | None = None  #: behind the fault, if the calls show it
+    is_played: bool = True
+
+    @property
+    def has_passed(self) -> bool:
+        """Whether the system did everything that it had to."""
+        return self.is_played and self.fault is None
+
+
+async def play(
+    axis: PracticeAxis,
+    situations: Sequence[Situation],
+    *,
+    is_over: Patience,
+    tell: Callable[[Result], None],
+    ask: Callable[[Requirement], None],
+    connect_s: float = CONNECT_S,
+    sizes: Sizes = USUAL,
+) -> list[Result]:
+    """Play situations against the system that is connected to a running practice axis.
+
+    If the system does not even fetch the first document, the others are not played.
+
+    Args:
+        axis: the practice axis.
+        situations: which to play.
+        is_over: decides when a situation has failed.
+        tell: called with each result.
+        ask: called with what the system must do, if that takes long.
+        connect_s: how long to wait for the system.
+        sizes: of the large situations.
+
+    Raises:
+        AxisError: see :func:`adapters.tools.ready.connecting.wait_for_system`.
+    """
+    began = datetime.now(UTC)
+    await wait_for_system(axis, began.timestamp(), connect_s)
+    results: list[Result] = []
+    async with DemoOffices(axis) as offices:
+        for number, situation in enumerate(situations):
+            first = results[0].fault if results else None
+            if first is not None and first.code == FETCHED.code:
+                result = Result(situation=situation, is_played=False)
+            else:
+                stage = Stage(
+                    axis=axis,
+                    offices=offices,
+                    number=f"{began:%H%M%S}{began.microsecond // 10_000:02}{number:02}",
+                    is_over=is_over,
+                    sizes=sizes,
+                    run_began=began,
+                    began=datetime.now(UTC),
+                    ask=ask,
+                )
+                result = await _play_one(situation, stage)
+            results.append(result)
+            tell(result)
+    return results
+
+
+async def _play_one(situation: Situation, stage: Stage) -> Result:
+    began = time.monotonic()
+    fault = None
+    try:
+        for step in situation.steps:
+            await step(stage)
+    except FaultError as error:
+        fault = error.fault
+    finally:
+        await stage.end_interruptions()
+    seconds = time.monotonic() - began
+    evidence = await asyncio.to_thread(gather, stage, situation.title, fault.code if fault else "")
+    mistake = find_mistake(evidence)
+    if mistake is not None:
+        fault = mistake.explain(fault)
+    return Result(situation=situation, seconds=seconds, fault=fault, mistake=mistake)

@@ -1,0 +1,47 @@
+"""``axis admin personal-data``: tell what the axis holds about one person, why, and how long."""
+
+from __future__ import annotations
+
+import click
+
+from axis.commands.support.output import rows_option, say, show_rows
+from axis.commands.support.session import Session
+
+
+@click.command("personal-data")
+@click.argument("words", metavar="NAME…", nargs=-1, required=True)
+@click.option("--account", help="Also what this account is and did.")
+@click.option("--email", help="Also where this address is a contact.")
+@rows_option
+@click.pass_obj
+def personal_data(
+    session: Session, words: tuple[str, ...], account: str | None, email: str | None, as_json: bool
+) -> None:
+    """Tell what is held about a person, why and how long, to answer a request of that person.
+
+    For requests under Law 91/2025/QH15 and Decree 356/2025/NĐ-CP; in Vietnamese with --lang vi.
+    Others can have the same name: `axis search NAME` lists the documents. What is written inside
+    documents is not searched; it belongs to the offices that wrote them.
+
+    \b
+    Examples:
+      axis admin personal-data nguyen van an --why "đơn 12/2026"
+      axis --lang vi admin personal-data "Nguyễn Văn An" --account an --email an@tinh.gov.vn --csv
+    """
+    from axis.services.accounts.personal_data import personal_data as find
+
+    found = find(
+        session.engine,
+        session.sealer,
+        session.settings.retention,
+        name=" ".join(words),
+        account=account,
+        email=email,
+        lang=session.lang,
+    )
+    rows = [
+        {"what": held.what, "records": held.records, "purpose": held.why, "kept": held.kept}
+        for held in found
+    ]
+    show_rows(rows, as_json=as_json, columns=("what", "records", "purpose", "kept"))
+    say("what is written inside documents was not searched; ask the offices that wrote them")

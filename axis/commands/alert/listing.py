@@ -1,0 +1,167 @@
+"""``axis alert list|end``: list alarms, silences and alert messages, and end alarms."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+import click
+
+from axis.commands.support.language import translate
+from axis.commands.support.output import (
+    is_table_on_terminal,
+    json_option,
+    paged,
+    rows_option,
+    say,
+    show_line,
+    show_object,
+    show_rows,
+    shown_cell,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from axis.commands.support.session import Session
+
+
+@click.command("list")
+@click.option("--all", "over", is_flag=True, help="Also what is over.")
+@click.option("--silences", "shows_silences", is_flag=True, help="The silences that hold, instead.")
+@click.option("--messages", "shows_messages", is_flag=True, help="Messages and answers, instead.")
+@rows_option
+@click.pass_context
+def list_(
+    context: click.Context,
+    over: bool,
+    shows_silences: bool,
+    shows_messages: bool,
+    as_json: bool,
+) -> None:
+    """List the alarms that go on, newest first; exit 1 where there is one that nobody saw to.
+
+    \b
+    Examples:
+      axis alert list
+      axis alert list --all --json
+      axis alert list --silences
+      axis alert list --messages
+    """
+    from axis.errors import Fault, Lang, Refusal
+    from axis.operations.alerts.decide import is_silent
+    from axis.services.installation.alarms import list_alarms
+
+    session: Session = context.obj
+    if shows_silences or shows_messages:
+        _show_others(session, messages=shows_messages, as_json=as_json)
+        return
+    alarms, silences = list_alarms(session.engine, now=datetime.now(UTC), over=over)
+    lang: Lang = "vi" if session.lang == "vi" else "en"
+    rows = []
+    for alarm, care in alarms:
+        refusal = Refusal(code=alarm.code, fault=Fault.OUTAGE, facts=alarm.facts)
+        rows.append(
+            {
+                "code": alarm.code,
+                "subject": alarm.subject,
+                "since": alarm.first_at,
+                "last": alarm.last_at,
+                "times": alarm.times,
+                "over": alarm.ended_at,
+                "seen_to_by": care.acked_by if care else None,
+                "told_at": care.told_at if care else None,
+                "silenced": is_silent(alarm, silences),
+                "text": refusal.text(lang),
+                "next": refusal.hint(lang),
+            }
+        )
+    columns = (
+        *("code", "subject", "since", "times"),
+        *(["over"] if over else []),
+        *("seen_to_by", "silenced", "text", "next"),
+    )
+    if not rows and not as_json:
+        say("nothing is wrong")
+    elif is_table_on_terminal():
+        _tell(rows)
+    else:
+        show_rows(rows, as_json=as_json, columns=columns)
+    if any(row["over"] is None and row["seen_to_by"] is None for row in rows):
+        context.exit(1)
+
+
+def _tell(rows: Sequence[Mapping[str, object]]) -> None:
+    """Print alarms one below the other: in columns of a terminal nobody could read the texts."""
+    with paged() as out:
+        for row in rows:
+            show_line(str(row["text"]), out=out)
+            show_line(f"  → {row['next']}", out=out)
+            facts = {name: row[name] for name in ("since", "times", "over", "seen_to_by")}
+            facts |= {"silenced": row["silenced"] or None}
+            shown = [
+                f"{translate(name.replace('_', ' '))}: {shown_cell(name, value)}"
+                for name, value in facts.items()
+                if value is not None
+            ]
+            show_line(f"  {', '.join(shown)}", out=out)
+            show_line(f"  {row['code']} {row['subject']}", out=out)
+
+
+def _show_others(session: Session, *, messages: bool, as_json: bool) -> None:
+    from axis.services.installation.alarms import list_alarms, list_messages
+
+    rows: list[dict[str, object]]
+    columns: tuple[str, ...]
+    if messages:
+        rows = [
+            {
+                "made_at": message.made_at,
+                "kind": message.kind,
+                "channel": message.channel,
+                "target": message.target,
+                "alarms": len(message.alarms),
+                "sent_at": message.sent_at,
+                "tries": message.tries,
+                "answer": message.answer,
+                "message_id": message.id,
+            }
+            for message in list_messages(session.engine)
+        ]
+        columns = ("made_at", "kind", "channel", "target", "alarms", "sent_at", "answer")
+    else:
+        rows = [
+            {
+                "id": silence.id,
+                "code": silence.code,
+                "subject": silence.subject,
+                "until": silence.until,
+                "by": silence.made_by,
+                "why": silence.why,
+            }
+            for silence in list_alarms(session.engine, now=datetime.now(UTC))[1]
+        ]
+        columns = ("id", "code", "subject", "until", "by", "why")
+    show_rows(rows, as_json=as_json, columns=columns)
+
+
+@click.command
+@click.argument("code")
+@click.argument("subject")
+@json_option
+@click.pass_obj
+def end(session: Session, code: str, subject: str, as_json: bool) -> None:
+    """Say that an alarm was seen to and is over; it comes back where its cause does.
+
+    \b
+    Examples:
+      axis alert end signature.verifiers-disagree 5d0c4f5e-0f0a-5d0e-9a44-1c7d0b5e2f10
+      axis alert end examine.resource-limit 5d0c4f5e-0f0a-5d0e-9a44-1c7d0b5e2f10 --why "đã xem"
+    """
+    from axis.services.installation.alarms import end_alarm
+
+    end_alarm(session.engine, code, subject, now=datetime.now(UTC))
+    if as_json:
+        show_object({"code": code, "subject": subject, "over": True})
+        return
+    say("over: {code} {subject}", code=code, subject=subject)

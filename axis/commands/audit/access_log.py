@@ -1,0 +1,79 @@
+"""``axis audit readings``: list who looked at a document, and who searched for a name."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+
+import click
+
+from axis.commands.support.dates import DAY
+from axis.commands.support.ledger_files import why_option
+from axis.commands.support.output import rows_option, show_rows
+from axis.commands.support.session import Session
+
+
+@click.command
+@click.argument("document", required=False)
+@click.option("--by", "who", help="Only what this account looked at.")
+@click.option("--searched", default="", help="Only searches that had all these words.")
+@click.option("--from", "since", type=DAY, help="From this day on, such as 2026-11-01.")
+@click.option("--until", type=DAY, help="Up to and with this day.")
+@click.option("--limit", default=1000, show_default=True, help="At most so many, the newest.")
+@why_option
+@rows_option
+@click.pass_obj
+def readings(
+    session: Session,
+    document: str | None,
+    who: str | None,
+    searched: str,
+    since: datetime | None,
+    until: datetime | None,
+    limit: int,
+    why: str,
+    as_json: bool,
+) -> None:
+    """List who looked at DOCUMENT, or at anything, newest first: when, by what, and why.
+
+    Searches are listed by what was searched by. The words themselves are not kept, but --searched
+    recognises them. Systems that fetch their own documents are in the ledger.
+
+    \b
+    Examples:
+      axis audit readings 7816/VPCP-TTĐT --why "đơn 12/2026"
+      axis audit readings --searched "nguyen van an" --from 2026-11-01 --why "đơn 12/2026" --json
+    """
+    from datetime import UTC
+
+    from axis.delivery.workdays import VIETNAM
+    from axis.services.audit.access_log import Asked, find_readings
+
+    found = find_readings(
+        session.auditing,
+        session.settings.audit,
+        Asked(
+            document=document,
+            who=who,
+            searched=searched,
+            since=since.replace(tzinfo=VIETNAM) if since else None,
+            until=until.replace(tzinfo=VIETNAM) + timedelta(days=1) if until else None,
+        ),
+        why=why,
+        sealer=lambda: session.sealer,
+        limit=limit,
+        now=datetime.now(UTC),
+    )
+    rows = [
+        {
+            "at": record.at,
+            "who": record.who,
+            "action": record.action,
+            "document": sign,
+            "package_id": record.package_id,
+            "criteria": record.criteria,
+            "why": record.why,
+        }
+        for record, sign in found
+    ]
+    columns = ("at", "who", "action", "document", "criteria", "why")
+    show_rows(rows, as_json=as_json, columns=columns)

@@ -1,0 +1,56 @@
+"""``axis audit consistency``: check that database, bodies, queues and ledger agree."""
+
+from __future__ import annotations
+
+import click
+
+from axis.commands.support.output import rows_option, say, show_rows
+from axis.commands.support.session import Session
+
+
+@click.command
+@click.option("--deep", is_flag=True, help="Read every body, not only its size.")
+@click.option("--no-queues", is_flag=True, help="Do not ask RabbitMQ.")
+@rows_option
+@click.pass_context
+def consistency(context: click.Context, deep: bool, no_queues: bool, as_json: bool) -> None:
+    """Prove the invariants over all records, and name what breaks one. Exits 1 if anything does.
+
+    \b
+    Examples:
+      axis audit consistency
+      axis audit consistency --deep --json
+    """
+    from axis.services.audit.consistency import check, count_parked
+    from axis.services.installation.resources import open_bodies, open_sealer
+
+    session: Session = context.obj
+    settings = session.settings
+    count = 0
+
+    def told(more: int) -> None:
+        nonlocal count
+        count += more
+
+    findings = list(
+        check(
+            session.engine,
+            open_bodies(settings),
+            open_sealer(settings),
+            deep=deep,
+            queues=None if no_queues else count_parked(settings),
+            told=told,
+        )
+    )
+    if findings or as_json:
+        show_rows(
+            [
+                {"invariant": finding.invariant, "what": finding.what, "name": finding.name}
+                for finding in findings
+            ],
+            as_json=as_json,
+            columns=("invariant", "what", "name"),
+        )
+    say("{count} packages, {findings} contradictions", count=count, findings=len(findings))
+    if findings:
+        context.exit(1)

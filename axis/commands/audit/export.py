@@ -1,0 +1,130 @@
+"""``axis audit export``: write signed exports of the records for auditors."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from pathlib import Path
+
+import click
+
+from axis.commands.support.dates import DAY
+from axis.commands.support.language import translate
+from axis.commands.support.ledger_files import log_option, progress_bar, why_option
+from axis.commands.support.output import json_option, show_object, tell
+from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.session import Session
+
+
+@click.command
+@click.argument("folder", type=click.Path(file_okay=False, path_type=Path))
+@click.option(
+    "--format",
+    "form",
+    type=click.Choice(["csv", "jsonl", "parquet", "xlsx"]),
+    default="csv",
+    show_default=True,
+    help="Form of the files.",
+)
+@click.option("--office", "offices", multiple=True, help="Only what this office sent or got.")
+@click.option("--branch", help="Only what the office with this code, or any below it, sent or got.")
+@click.option(
+    "--at",
+    "at_text",
+    metavar="DAY",
+    help="Who belongs to the branch: as of this day or instant; default: now.",
+)
+@click.option("--from", "begin", type=DAY, help="First day.")
+@click.option("--until", "end", type=DAY, help="Last day.")
+@click.option("--document", help="Only this DocumentId or number/notation.")
+@click.option(
+    "--type",
+    "kind",
+    cls=Renamed,
+    formerly=["--kind"],
+    metavar="TYPE",
+    help="Only packages of this message type.",
+)
+@click.option("--event", help="Only this event, such as ContentHandover.")
+@click.option("--state", help="Only deliveries that are in this state now.")
+@why_option
+@click.option("--part-rows", default=500_000, show_default=True, help="Rows in a file, at most.")
+@log_option
+@json_option
+@click.pass_obj
+def export(
+    session: Session,
+    folder: Path,
+    form: str,
+    offices: tuple[str, ...],
+    branch: str | None,
+    at_text: str | None,
+    begin: datetime | None,
+    end: datetime | None,
+    document: str | None,
+    kind: str | None,
+    event: str | None,
+    state: str | None,
+    why: str,
+    part_rows: int,
+    log: int | None,
+    as_json: bool,
+) -> None:
+    """Write the steps of documents into FOLDER, with counts, digests and a signature.
+
+    Run again after an interruption to go on. Who took it and why is recorded in the ledger.
+
+    \b
+    Examples:
+      axis audit export h1 --format xlsx --office 000.00.00.H41 --why "decision 12/QĐ-TTr"
+      axis audit export old-h41 --branch H41 --at 2025-06-30 --why "handover of H41"
+    """
+    from datetime import UTC
+
+    from axis.commands.office.directory import instant_of
+    from axis.services.audit.export import export_rows
+    from axis.services.audit.rows import Choice
+    from axis.workers.process import keep_files_private
+
+    keep_files_private(0o027)
+    if at_text is not None and branch is None:
+        raise click.UsageError("--at says who belongs to a branch: name it with --branch")
+    choice = Choice(
+        offices=frozenset(offices),
+        begin=begin.date() if begin else None,
+        end=end.date() if end else None,
+        document=document,
+        kind=kind,
+        event=event,
+        state=state,
+    )
+    with progress_bar(translate("export")) as progress:
+        manifest, verifier = export_rows(
+            session.auditing,
+            session.settings,
+            folder,
+            choice,
+            why=why,
+            form=form,
+            part_rows=min(part_rows, 1_000_000),
+            now=datetime.now(UTC),
+            log=log,
+            branch=branch,
+            branch_at=instant_of(at_text),
+            as_of=at_text or "",
+            progress=progress,
+        )
+    row = {
+        "rows": manifest.rows,
+        "files": [file.name for file in manifest.files],
+        "size": manifest.size,
+        "key": str(verifier),
+    }
+    if as_json:
+        show_object(row)
+    else:
+        tell(
+            "{rows} rows in {files} files; key: {key}",
+            rows=manifest.rows,
+            files=len(manifest.files),
+            key=verifier,
+        )

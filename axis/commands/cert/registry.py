@@ -1,0 +1,392 @@
+"""``axis cert``: manage the registry of the offices' certificates."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from axis.commands.office.directory import instant_of, parse_until
+from axis.commands.support.import_problems import showing_problems
+from axis.commands.support.language import translate
+from axis.commands.support.output import (
+    is_table,
+    json_option,
+    rows_option,
+    say,
+    show_line,
+    show_object,
+    show_refusal,
+    show_rows,
+    vietnam_time,
+)
+from axis.commands.support.renamed_options import reason_option
+from axis.commands.support.session import Session
+from axis.commands.support.signing_key import password_of, password_options
+
+if TYPE_CHECKING:
+    from axis.directory.snapshot import Directory
+    from axis.errors import Lang
+    from axis.services.certificates.files import RegisteredFile
+    from axis.services.certificates.registry import PathChecker
+    from axis.trust.registry import RegisteredCertificate
+
+_COLUMNS = ("sha256", "subject", "offices", "state", "not_after", "issuer")
+
+
+@click.command
+@click.argument("files", nargs=-1, required=True, type=click.Path(exists=True, path_type=Path))
+@click.option("--office", help="Code of the office that it speaks for.")
+@click.option("--from", "since", metavar="TIME", help="Speaks for it from; default: now.")
+@click.option("--until", metavar="TIME", help="Speaks for it until; default: while it is valid.")
+@password_options
+@json_option
+@click.pass_context
+def register(
+    context: click.Context,
+    files: tuple[Path, ...],
+    office: str | None,
+    since: str | None,
+    until: str | None,
+    password: str | None,
+    password_file: Path | None,
+    as_json: bool,
+) -> None:
+    """Register certificates (PEM, DER, P7B, P12) and let each speak for an office.
+
+    The certificates of an office may overlap, so that a new one is in force before the old ends.
+    A folder or a bundle is registered whole. For many offices, give a list (CSV or workbook) with
+    the columns file and office. What cannot be registered is listed, and does not stop the others.
+    A certificate without a valid path is registered with a warning that names the cause.
+
+    \b
+    Examples:
+      axis cert register g22.pem --office G22
+      axis cert register g22.p12 --office G22 --password-file g22.password
+      axis cert register chung-thu.xlsx --from 2026-07-01 --until 2028-07-01
+    """
+    from axis.services.certificates.files import find_certificates, register_certificates
+
+    session: Session = context.obj
+    with showing_problems(session, as_json=as_json):
+        found = find_certificates(
+            files, office=office, password=password_of(password, password_file)
+        )
+    checker = _open_checker(session)
+    refused = 0
+    for each in register_certificates(
+        session.engine,
+        found,
+        valid_from=instant_of(since),
+        valid_to=parse_until(until) if until else None,
+        now=datetime.now(UTC),
+    ):
+        if each.error is not None:
+            if len(found) == 1:
+                raise each.error
+            refused += 1
+        _show_registered(each, checker, session.lang, as_json=as_json)
+    _show_file_problems(checker, session.lang)
+    if len(found) != 1:
+        say("{count} registered, {refused} not", count=len(found) - refused, refused=refused)
+    if refused or not found:
+        context.exit(1)
+
+
+def _open_checker(session: Session) -> PathChecker:
+    from axis.services.certificates.registry import PathChecker
+    from axis.services.certificates.trust_source import open_trust_source
+
+    return PathChecker(open_trust_source(session.engine, session.settings), now=datetime.now(UTC))
+
+
+def _show_file_problems(checker: PathChecker, lang: str) -> bool:
+    """Print every trust file that cannot be used; return whether one cannot be read at all."""
+    problems = checker.list_file_problems()
+    for problem in problems:
+        show_refusal(problem.refusal, lang)
+    return any(problem.code == "certificate.file-unreadable" for problem in problems)
+
+
+def _show_registered(
+    each: RegisteredFile, checker: PathChecker, lang: Lang, *, as_json: bool
+) -> None:
+    """Print what became of a certificate."""
+    certificate, office = each.found.certificate, each.found.office
+    if each.error is not None:
+        refusal = each.error.refusal
+        if as_json:
+            text = refusal.text(lang)
+            show_object({"file": each.found.file, "code": refusal.code, "text": text})
+        else:
+            say("{file}: not registered", file=each.found.file)
+            show_refusal(refusal, lang)
+        return
+    assert not isinstance(certificate, Exception)  # noqa: S101  it was registered
+    status = checker.check_path(certificate.der)
+    if as_json:
+        show_object(
+            {
+                "sha256": certificate.sha256.hex(),
+                "office": office,
+                "registered": each.is_new,
+                "bound": each.is_bound,
+                "path": status.verdict,
+                "weak": status.weak,
+                "path_code": status.error.code if status.error else None,
+                "reason": status.error.refusal.text(lang) if status.error else None,
+            }
+        )
+        return
+    what = translate("registered") if each.is_new else translate("known already")
+    if each.is_bound:
+        what += ", " + translate("speaks for {office}").format(office=office)
+    say(f"{certificate.sha256.hex()[:12]} {certificate.subject}: {what}")
+    if status.weak:
+        say("Its authority is of the first generation (G1), so its signatures are marked as weak.")
+    if status.error is not None:
+        say("Warning: packages that are signed with this certificate cannot be accepted now.")
+        show_refusal(status.error.refusal, lang)
+
+
+@click.command("list")
+@click.option("--office", help="Only those that speak for this office, by its code.")
+@rows_option
+@click.pass_obj
+def list_(session: Session, office: str | None, as_json: bool) -> None:
+    """List the registered certificates, the one that expires first at the top.
+
+    \b
+    Examples:
+      axis cert list
+      axis cert list --office H49 --json
+    """
+    _list(session, as_json=as_json, office=office, before=None)
+
+
+@click.command
+@click.option("--days", type=click.IntRange(0, 3650), default=30, help="Within how many days.")
+@rows_option
+@click.pass_obj
+def expiring(session: Session, days: int, as_json: bool) -> None:
+    """List the certificates that expire soon or have expired.
+
+    \b
+    Examples:
+      axis cert expiring
+      axis cert expiring --days 90 --json
+    """
+    _list(session, as_json=as_json, office=None, before=datetime.now(UTC) + timedelta(days=days))
+
+
+@click.command
+@click.argument("digest")
+@json_option
+@click.pass_obj
+def show(session: Session, digest: str, as_json: bool) -> None:
+    """Show a certificate by the first digits of its SHA-256.
+
+    \b
+    Examples:
+      axis cert show 3f2a91
+      axis cert show 3f2a91 --json
+    """
+    from axis.services.certificates.registry import find_certificate
+
+    now = datetime.now(UTC)
+    facts = _facts(*find_certificate(session.engine, digest), now)
+    if as_json:
+        show_object(facts)
+    else:
+        for name, value in facts.items():
+            show_line(f"{translate(name.replace('_', ' ')):20} {_plain(value)}")
+
+
+@click.command
+@click.argument("digest")
+@click.option("--why", help="The reason; it is kept with the certificate, too.")
+@reason_option
+@json_option
+@click.pass_obj
+def revoke(
+    session: Session, digest: str, why: str | None, reason: str | None, as_json: bool
+) -> None:
+    """Refuse a registered certificate from now on, whatever its authority says.
+
+    What was accepted before stays accepted.
+
+    \b
+    Examples:
+      axis cert revoke 3f2a91 --why "mất thẻ"
+      axis cert revoke 3f2a91 --why "key compromise" --json
+    """
+    from axis.services.certificates.registry import revoke_certificate
+
+    kept = reason or why
+    if not kept:
+        raise click.MissingParameter(param_type="option", param_hint="'--why'")
+    sha256, done = revoke_certificate(session.engine, digest, reason=kept, now=datetime.now(UTC))
+    if as_json:
+        show_object({"sha256": sha256.hex(), "revoked": done})
+    else:
+        say(
+            "{sha256}: {how}",
+            sha256=sha256.hex()[:12],
+            how=translate("refused from now on") if done else translate("was refused already"),
+        )
+
+
+@click.command
+@click.argument("digest", required=False)
+@rows_option
+@click.pass_obj
+@click.pass_context
+def check(context: click.Context, session: Session, digest: str | None, as_json: bool) -> None:
+    """Check certificates as at acceptance now: in force, path to an anchor, fresh revocation lists.
+
+    Every trust file that cannot be used is named on standard error.
+
+    \b
+    Examples:
+      axis cert check
+      axis cert check 3f2a91 --json
+    """
+    from axis.services.certificates.registry import select_certificates
+
+    now, checker = datetime.now(UTC), _open_checker(session)
+    rows = []
+    for certificate in select_certificates(session.engine, digest):
+        status = checker.check_path(certificate.der)
+        rows.append(
+            {
+                "sha256": certificate.sha256.hex(),
+                "subject": certificate.subject,
+                "state": certificate.state(now).value,
+                "path": status.verdict,
+                "weak": status.weak,
+                "code": status.error.code if status.error else None,
+                "reason": status.error.refusal.text(session.lang) if status.error else None,
+            }
+        )
+    show_rows(
+        rows, as_json=as_json, columns=("sha256", "subject", "state", "path", "reason", "weak")
+    )
+    verdicts = {row["path"] for row in rows}
+    if _show_file_problems(checker, session.lang) or "invalid" in verdicts:
+        context.exit(1)
+    if "unknown" in verdicts:
+        context.exit(3)
+
+
+@click.command
+@rows_option
+@click.pass_obj
+@click.pass_context
+def fetch(context: click.Context, session: Session, as_json: bool) -> None:
+    """Fetch the revocation lists and OCSP answers that the settings name; no worse one is taken.
+
+    They are stored in the database. The clock does the same on schedule.
+
+    \b
+    Examples:
+      axis cert fetch
+      axis cert fetch --json
+    """
+    from axis.services.certificates.revocation import (
+        fetch_crls,
+        fetch_ocsp_responses,
+        list_certificates_in_use,
+    )
+    from axis.services.certificates.trust_source import open_trust_source
+
+    settings, now = session.settings, datetime.now(UTC)
+    source = open_trust_source(session.engine, settings)
+    in_use = list_certificates_in_use(source, now=now) if settings.trust.ocsp_urls else []
+    rows = [
+        {
+            "url": crl.url,
+            "outcome": crl.outcome,
+            "next_update": crl.next_update,
+            "subject": None,
+            "reason": crl.refusal.text(session.lang) if crl.refusal else None,
+        }
+        for crl in fetch_crls(source, settings, now=now)
+    ]
+    rows += [
+        {
+            "url": answer.url,
+            "outcome": answer.outcome,
+            "next_update": answer.until,
+            "subject": answer.subject,
+            "reason": answer.refusal.text(session.lang) if answer.refusal else None,
+        }
+        for answer in fetch_ocsp_responses(
+            source, settings, in_use, clock=lambda: datetime.now(UTC)
+        )
+    ]
+    show_rows(rows, as_json=as_json, columns=("url", "outcome", "next_update", "subject", "reason"))
+    if any(row["outcome"] == "failed" for row in rows):
+        context.exit(3)
+
+
+def _list(session: Session, *, as_json: bool, office: str | None, before: datetime | None) -> None:
+    from axis.services.certificates.registry import list_certificates
+    from axis.trust.certificates import holder_of
+
+    now = datetime.now(UTC)
+    certificates, directory = list_certificates(
+        session.engine, now, office=office, expiring_before=before
+    )
+    rows = [_facts(certificate, directory, now) for certificate in certificates]
+    if not as_json:
+        rows = [
+            {
+                **row,
+                "sha256": row["sha256"][:12],
+                "subject": holder_of(row["subject"]) if is_table() else row["subject"],
+                "issuer": holder_of(row["issuer"]) if is_table() else row["issuer"],
+                "offices": ", ".join(b["office"] for b in row["offices"]),
+            }
+            for row in rows
+        ]
+    show_rows(rows, as_json=as_json, columns=_COLUMNS)
+
+
+def _facts(
+    certificate: RegisteredCertificate, directory: Directory, now: datetime
+) -> dict[str, Any]:
+    def code(office_id: str) -> str:
+        office = directory.office(office_id, now)
+        return office.code if office is not None and office.code else office_id
+
+    return {
+        "sha256": certificate.sha256.hex(),
+        "spki_sha256": certificate.spki_sha256.hex(),
+        "subject": certificate.subject,
+        "issuer": certificate.issuer,
+        "serial": certificate.serial,
+        "state": certificate.state(now).value,
+        "not_before": certificate.not_before,
+        "not_after": certificate.not_after,
+        "registered_at": certificate.registered_at,
+        "revoked_at": certificate.revoked_at,
+        "revocation_reason": certificate.revocation_reason,
+        "offices": [
+            {"office": code(b.office_id), "from": b.valid_from, "until": b.valid_to}
+            for b in certificate.bindings
+        ],
+    }
+
+
+def _plain(value: object) -> str:
+    if isinstance(value, list):
+        return "; ".join(
+            f"{b['office']} from {vietnam_time(b['from'])}"
+            + (f" until {vietnam_time(b['until'])}" if b["until"] else "")
+            for b in value
+        )
+    if value is None:
+        return "–"
+    return str(value)

@@ -1,0 +1,350 @@
+"""``axis stuck|retry|release|park|redirect|give-up``: list stuck deliveries and act on them."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any, Final
+from uuid import UUID
+
+import click
+
+from axis.commands.support.language import translate
+from axis.commands.support.output import (
+    is_table_on_terminal,
+    json_option,
+    length_of_time,
+    rows_option,
+    say,
+    show_object,
+    show_rows,
+)
+from axis.commands.support.selection import DELIVERY, filter_of, filter_options, known_address
+from axis.commands.support.session import Session
+from axis.errors import AxisError
+
+if TYPE_CHECKING:
+    from axis.errors import Lang
+    from axis.services.deliveries.stuck import Filter, Found, Stuck
+
+#: Deliveries that are listed one by one on a terminal where nothing else is asked for.
+_LISTED: Final = 20
+
+
+@click.command
+@click.option(
+    "--by",
+    type=click.Choice(["cause", "system", "office", "province"]),
+    help="Count them by this, the most first, instead of listing each.",
+)
+@filter_options
+@rows_option
+@click.pass_obj
+def stuck(session: Session, /, as_json: bool, limit: int, by: str | None, **words: Any) -> None:
+    """List what needs a person, why it waits, who must act and what happens next.
+
+    Without an option: what is held or set aside, what a system's queue does not take, and what
+    waits for too long ([clock] late_express_minutes and escalate_hours of the settings). With one:
+    everything that is not confirmed and fits. On a terminal, a long list is counted by cause first.
+
+    \b
+    Examples:
+      axis stuck --by cause
+      axis stuck --by office --limit 500 --csv > call.csv  # whom to call
+      axis stuck --document 7816/VPCP-TTĐT
+      axis stuck --older 2h --system vpubnd-h49 --json
+    """
+    from axis.delivery.causes import OWNERS, Owner
+    from axis.services.deliveries.stuck import list_stuck
+
+    now = datetime.now(UTC)
+    lang: Lang = "vi" if session.lang == "vi" else "en"
+    chosen = filter_of(session, words)
+    clock = session.settings.clock
+    for group in (by, "cause") if by else ():  # packages without a verdict have nothing but a cause
+        if _show_totals(session, chosen, group, now=now, limit=limit, as_json=as_json):
+            return
+    is_long_for_people = by is None and not chosen.facts() and is_table_on_terminal()
+    if is_long_for_people and _show_totals(
+        session, chosen, "cause", now=now, limit=limit, as_json=as_json, more_than=_LISTED
+    ):
+        say("each of a cause: axis stuck --cause CAUSE; whom to call: axis stuck --by office")
+        return
+    found = list_stuck(session.engine, chosen, clock, now=now, lang=lang, limit=limit)
+    if not (found.deliveries or found.packages or chosen.facts()):
+        _say_what_is_under_way(found, now)
+        return
+    rows: list[dict[str, object]] = [
+        {
+            "delivery_id": None,
+            "to": None,
+            "name": None,
+            "sign": None,
+            "state": "set-aside",
+            "cause": package.cause,
+            "why": (refusal := AxisError("intake.set-aside", cause=package.cause).refusal).text(
+                lang
+            ),
+            "owner": Owner.OPERATOR.value,
+            "who_acts": OWNERS[Owner.OPERATOR][lang == "vi"],
+            "next": refusal.hint(lang),
+            "next_try_at": None,
+            "waits": now - package.notice.received_at,
+            "system": package.notice.system_id,
+            "tries": package.times_set_aside,
+            "package_id": package.notice.package_id,
+        }
+        for package in found.packages
+    ]
+    for match in found.deliveries:
+        delivery, reason = match.delivery, found.why.get(match.delivery.id)
+        tried = found.health.get(delivery.system_id or "")
+        rows.append(
+            {
+                "delivery_id": delivery.id,
+                "to": delivery.address,
+                "name": found.names.get(delivery.address),
+                "sign": match.sign,
+                "state": delivery.state.value,
+                "cause": delivery.held_reason or ("queue-takes-nothing" if tried else None),
+                "why": reason.text if reason else None,
+                "owner": reason.owner.value if reason else None,
+                "who_acts": OWNERS[reason.owner][lang == "vi"] if reason else None,
+                "next": reason.next if reason else None,
+                "next_try_at": tried.next_try_at if tried else None,
+                "waits": now - delivery.routed_at,
+                "system": delivery.system_id,
+                "tries": delivery.tries,
+                "package_id": delivery.package_id,
+            }
+        )
+    columns = ["to", "name", "sign", "why", "who_acts", "next", "waits"]
+    show_rows(rows, as_json=as_json, columns=["package_id"] * bool(found.packages) + columns)
+
+
+def _show_totals(
+    session: Session,
+    chosen: Filter,
+    by: str,
+    *,
+    now: datetime,
+    limit: int,
+    as_json: bool,
+    more_than: int = 0,
+) -> bool:
+    """Print the groups and their sum, if they have more deliveries than that; else False."""
+    from axis.delivery.causes import OWNERS
+    from axis.services.deliveries.totals import By, count_stuck
+
+    totals = count_stuck(session.engine, chosen, session.settings.clock, By(by), now=now)
+    if totals.all.deliveries <= more_than:
+        return False
+    vi = session.lang == "vi"
+    rows: list[dict[str, object]] = []
+    for group in totals.groups[:limit]:
+        cause, name = group.cause, group.name
+        if by == By.CAUSE and cause is not None:
+            name = cause.vi if vi else cause.en
+        elif group.code is None and by == By.SYSTEM:
+            name = translate("offices without a system")
+        elif group.code is None:
+            name = translate("central offices")
+        rows.append(
+            {
+                by: group.code,
+                "name": name,
+                "deliveries": group.count.deliveries,
+                "documents": group.count.documents,
+                "urgent": group.count.urgent,
+                "new_in_24_h": group.count.new,
+                "oldest": group.count.oldest,
+                "waits": now - group.count.oldest if group.count.oldest else None,
+                "owner": cause.owner.value if cause else None,
+                "who_acts": OWNERS[cause.owner][vi] if cause else None,
+                "next": (cause.next_vi if vi else cause.next_en) if cause else None,
+                "phone": group.contact.phone if group.contact else None,
+                "email": group.contact.email if group.contact else None,
+                "contact_of": group.contact_of or None,
+            }
+        )
+    spare = ["documents", "new_in_24_h", *["who_acts"] * (by == "cause")]
+    columns = (by, "name", "deliveries", "documents", "urgent", "new_in_24_h", "waits") + {
+        "cause": ("who_acts", "next"),
+        "system": ("next",),
+        "office": ("phone", "email"),
+        "province": (),
+    }[by]
+    show_rows(rows, as_json=as_json, columns=columns, spare=spare)
+    say(
+        "in all: {deliveries} deliveries of {documents} documents, {urgent} of them urgent",
+        deliveries=totals.all.deliveries,
+        documents=totals.all.documents,
+        urgent=totals.all.urgent,
+    )
+    return True
+
+
+def _say_what_is_under_way(found: Stuck, now: datetime) -> None:
+    """Nothing is stuck: say how much is still on its way, so that an empty list is not misread."""
+    if found.oldest is None:
+        say("nothing is stuck; everything is confirmed")
+    else:
+        say(
+            "nothing is stuck; deliveries on their way: {count}, the oldest for {age}"
+            " (axis stuck --older 0m lists them)",
+            count=found.under_way,
+            age=length_of_time(now - found.oldest),
+        )
+
+
+def _command(act: str, line: str, examples: str) -> click.Command:
+    """Return the command for an act; all of them have the same options."""
+
+    @click.argument("delivery_ids", metavar="[DELIVERY]…", type=DELIVERY, nargs=-1)
+    @filter_options
+    @click.option("--why", required=True, help="The reason, for the ledger.")
+    @click.option("--by", "who", help="Who orders it; default: the account.")
+    @click.option("--yes", is_flag=True, help="Do it; without it, only show what would be done.")
+    @json_option
+    @click.pass_context
+    def command(context: click.Context, /, **options: Any) -> None:
+        _order(context, act, **options)
+
+    command.__doc__ = f"{line}\n\n    \b\n    Examples:\n{examples}"
+    if act == "redirect":
+        command = click.option(
+            "--to",
+            required=True,
+            callback=known_address,
+            help="Code of the office that gets it.",
+        )(command)
+    return click.command(act)(command)
+
+
+def _order(
+    context: click.Context,
+    act: str,
+    /,
+    *,
+    delivery_ids: tuple[UUID, ...],
+    why: str,
+    who: str | None,
+    yes: bool,
+    as_json: bool,
+    limit: int,
+    to: str | None = None,
+    **words: Any,
+) -> None:
+    from uuid import uuid4
+
+    from axis.services.accounts.os_account import account
+    from axis.services.deliveries.actions import Act, Order, perform
+    from axis.services.deliveries.stuck import demand_deliveries, find_deliveries
+    from axis.services.installation.resources import open_sealer
+
+    session: Session = context.obj
+    chosen = filter_of(session, words, delivery_ids)
+    if not chosen.facts():
+        raise click.UsageError("name deliveries, or choose them by an option")
+    if delivery_ids:
+        demand_deliveries(session.engine, delivery_ids)
+    matches = find_deliveries(session.engine, chosen, limit=limit)
+    if not yes:
+        _preview(session, matches, act, as_json=as_json)
+        return
+    settings = session.settings
+    done = perform(
+        session.engine,
+        open_sealer(settings),
+        Order(act=Act(act), who=who or account(), why=why, to=to),
+        [match.delivery.id for match in matches],
+        chosen=chosen.facts(),
+        act_id=uuid4(),
+        now=datetime.now(UTC),
+    )
+    if as_json:
+        show_object(
+            {
+                "act": act,
+                "moved": done.moved,
+                "unchanged": done.unchanged,
+                "refused": [
+                    {"delivery_id": key, "code": refusal.code} for key, refusal in done.refused
+                ],
+            }
+        )
+    else:
+        say(
+            "{act}: {moved} done, {unchanged} were so already",
+            act=act,
+            moved=len(done.moved),
+            unchanged=len(done.unchanged),
+        )
+        for key, refusal in done.refused:
+            say(f"{key}: {refusal.code}: {refusal.text(session.lang)}")
+    if done.refused:
+        context.exit(1)
+
+
+def _preview(session: Session, matches: list[Found], act: str, *, as_json: bool) -> None:
+    from axis.delivery.causes import CAUSES
+
+    lang: Lang = "vi" if session.lang == "vi" else "en"
+    show_rows(
+        [
+            {
+                "delivery_id": match.delivery.id,
+                "to": match.delivery.address,
+                "sign": match.sign,
+                "state": match.delivery.state.value,
+                "cause": match.delivery.held_reason,
+                "why": cause.of(lang) if (cause := CAUSES.get(str(reason))) else None,
+            }
+            for match in matches
+            for reason in [match.delivery.held_reason]
+        ],
+        as_json=as_json,
+        columns=("to", "sign", "state", "why"),
+    )
+    say("{act} would concern {found} deliveries; repeat it with --yes", act=act, found=len(matches))
+    if act != "retry":
+        return
+    from axis.services.deliveries.stuck import polling_systems
+
+    systems = {match.delivery.system_id for match in matches if match.delivery.system_id}
+    if polling := polling_systems(session.engine, systems):
+        say(
+            "these systems fetch by themselves and are not told: {systems}; call whoever runs them",
+            systems=", ".join(polling),
+        )
+
+
+retry = _command(
+    "retry",
+    "Tell systems again of deliveries that they have not taken.",
+    "      axis retry --system vpubnd-h49 --why 'queue was wiped' --yes\n"
+    "      axis retry 0d4e2c5a-1c1e-5d7e-9a53-2b9f2f1c0a11 --why 'asked by phone'  # only shows",
+)
+release = _command(
+    "release",
+    "Release deliveries that are held or parked.",
+    "      axis release --cause no-system --office H49.12 --why 'system is up' --yes\n"
+    "      axis release 0d4e2c5a-1c1e-5d7e-9a53-2b9f2f1c0a11 --why 'checked' --yes",
+)
+park = _command(
+    "park",
+    "Set deliveries aside; they are not given out until they are released.",
+    "      axis park --document 7816/VPCP-TTĐT --why 'wrong attachment' --yes\n"
+    "      axis park --system vpubnd-h49 --state offered --why 'system under repair'",
+)
+redirect = _command(
+    "redirect",
+    "Give deliveries to another office in the place of the one addressed.",
+    "      axis redirect --office H14.3 --cause divided --to H14.9 --why 'QĐ 12/2026' --yes\n"
+    "      axis redirect 0d4e2c5a-1c1e-5d7e-9a53-2b9f2f1c0a11 --to H14.9 --why 'closed'",
+)
+give_up = _command(
+    "give-up",
+    "End deliveries that cannot be made, with evidence for their senders.",
+    "      axis give-up --cause no-successor --older 30d --why 'office was closed' --yes\n"
+    "      axis give-up 0d4e2c5a-1c1e-5d7e-9a53-2b9f2f1c0a11 --why 'sent by post'",
+)

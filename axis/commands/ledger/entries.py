@@ -1,0 +1,119 @@
+"""``axis ledger``: show the entries of the ledger and check them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING
+from uuid import UUID
+
+import click
+
+from axis.commands.support.language import translate
+from axis.commands.support.output import (
+    json_option,
+    rows_option,
+    show_object,
+    show_rows,
+    show_table,
+    shown_cell,
+)
+from axis.commands.support.session import Session
+from axis.errors import AxisError
+
+if TYPE_CHECKING:
+    from axis.ledger.entry import LoggedEntry
+
+
+@click.command("list")
+@click.option("--log", type=int, help="Year of the log; default: the newest.")
+@click.option("--from", "start", type=click.IntRange(min=0), help="First index to show.")
+@click.option(
+    "--limit", type=click.IntRange(min=1), default=50, show_default=True, help="How many."
+)
+@rows_option
+@click.pass_obj
+def list_entries(
+    session: Session, log: int | None, start: int | None, limit: int, as_json: bool
+) -> None:
+    """List entries in the order of their places; without --from, the newest ones.
+
+    \b
+    Examples:
+      axis ledger list --limit 20
+      axis ledger list --from 0 --limit 1000 --json
+    """
+    from axis.services.ledger import entries
+
+    show_rows(
+        map(row_of, entries.list_entries(session.engine, log=log, start=start, limit=limit)),
+        as_json=as_json,
+        columns=("index", "time", "event", "doc", "from", "to", "reason", "status", "id"),
+        spare=("id", "status"),
+    )
+
+
+@click.command
+@click.argument("entry", metavar="NAME")
+@click.option("--log", type=int, help="Year of the log; default: the newest.")
+@json_option
+@click.pass_obj
+def show(session: Session, entry: str, log: int | None, as_json: bool) -> None:
+    """Show the entry with this index or id, with what its commitments stand for.
+
+    \b
+    Examples:
+      axis ledger show 1234
+      axis ledger show 5f0c1b0a-5f0e-8c3a-9d60-6a7d2f1c9b11 --json
+    """
+    from axis.services.ledger.entries import find_entry
+
+    found = find_entry(session.engine, place_of(entry), log=log)
+    row = row_of(found) | {"leaf": found.leaf.decode()}
+    if as_json:
+        show_object(row)
+    else:
+        cells = ((translate(key.replace("_", " ")), shown_cell(key, row[key])) for key in row)
+        show_table(("field", "value"), cells)
+
+
+def row_of(entry: LoggedEntry) -> dict[str, object]:
+    """Return an entry as a table row: its plain fields and its opened commitments.
+
+    Raises:
+        AxisError: ``ledger.opening-mismatch``: the record was changed.
+        AxisError: ``ledger.entry-malformed``: the record was changed.
+    """
+    from axis.ledger.entry import parse_leaf
+    from axis.ledger.opening import open_entry
+
+    leaf = parse_leaf(entry.leaf)
+    opened: Mapping[str, str] = open_entry(entry.leaf, entry.salt, entry.opening)
+    return {
+        "log": entry.log,
+        "index": entry.leaf_index,
+        "time": leaf.time,
+        "event": leaf.event.rsplit("/", 1)[-1].rsplit(":", 1)[-1],
+        "id": leaf.id,
+        **dict(_present(("prev", leaf.prev), ("reason", leaf.reason), ("status", leaf.status))),
+        **dict(_present(("weak", leaf.weak))),
+        **opened,
+        "leaf_hash": entry.leaf_hash.hex(),
+    }
+
+
+def _present(*fields: tuple[str, object]) -> Iterator[tuple[str, object]]:
+    from msgspec import UNSET
+
+    return ((name, value) for name, value in fields if value is not UNSET)
+
+
+def place_of(name: str) -> int | UUID:
+    """Return the index or id that somebody typed.
+
+    Raises:
+        AxisError: ``ledger.unknown``: it is neither.
+    """
+    try:
+        return int(name) if name.isdecimal() and len(name) < 19 else UUID(name)
+    except ValueError as error:
+        raise AxisError("ledger.unknown", name=name) from error

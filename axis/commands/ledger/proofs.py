@@ -1,0 +1,198 @@
+"""``axis ledger head|key|proof|consistency``: print checkpoint, key and proofs for an audit."""
+
+from __future__ import annotations
+
+import base64
+from pathlib import Path
+from uuid import UUID
+
+import click
+
+from axis.commands.ledger.entries import place_of
+from axis.commands.support.ledger_files import (
+    key_option,
+    log_option,
+    newest_log,
+    open_log,
+    own_key,
+    show_fields,
+)
+from axis.commands.support.output import json_option, say, show_object
+from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.session import Session
+from axis.errors import AxisError
+from axis.formats.bounded import read_file
+
+
+@click.command
+@log_option
+@json_option
+@click.pass_obj
+def head(session: Session, log: int | None, as_json: bool) -> None:
+    """Show how far the log goes, what of it is signed for, and what still waits.
+
+    \b
+    Examples:
+      axis ledger head
+      axis ledger head --log 2026 --json
+    """
+    from axis.services.ledger.signing import origin_of
+    from axis.services.ledger.status import ledger_status
+
+    year = newest_log(session.engine, log)
+    status = ledger_status(session.engine, session.settings, year)
+    signed = status.signed
+    if log is not None and signed is None and not status.size:
+        raise AxisError("ledger.no-checkpoint", log=year)
+    row: dict[str, object] = {
+        "log": year,
+        "origin": origin_of(session.settings, year),
+        "size": status.size,
+        "waiting": status.waiting,
+        "signed_size": signed.size if signed else 0,
+        "cosigned_size": status.cosigned.size if status.cosigned else 0,
+        "stamped_size": status.stamped.size if status.stamped else 0,
+        "root": signed.root.hex() if signed else None,
+        "signed_at": signed.signed_at.isoformat() if signed else None,
+        "checkpoint": signed.note if signed else None,
+    }
+    show_fields(row, as_json=as_json)
+
+
+@click.command
+@log_option
+@json_option
+@click.pass_obj
+def key(session: Session, log: int | None, as_json: bool) -> None:
+    """Print the key that anyone verifies the log with: name, id and public key in one line.
+
+    \b
+    Examples:
+      axis ledger key > axis.vkey
+      axis ledger key --log 2026 --json
+    """
+    vkey = own_key(session, newest_log(session.engine, log))
+    if as_json:
+        show_object({"name": vkey.name, "id": vkey.key_id.hex(), "key": str(vkey)})
+    else:
+        click.echo(str(vkey))
+
+
+@click.command
+@click.argument("name", metavar="INDEX")
+@log_option
+@click.option(
+    "--source",
+    "tiles",
+    cls=Renamed,
+    formerly=["--tiles"],
+    help="Folder or URL of the log; default: our own folder.",
+)
+@key_option
+@json_option
+@click.pass_obj
+def proof(
+    session: Session, name: str, log: int | None, tiles: str | None, key: str | None, as_json: bool
+) -> None:
+    """Print the inclusion proof of the entry with this index or id, made from the tiles alone.
+
+    \b
+    Examples:
+      axis ledger proof 1234 > 1234.tlog-proof
+      axis ledger proof 1234 --source https://axis.example/ledger/2026 --key axis.vkey
+    """
+    from axis.ledger.merkle import inclusion_proof
+    from axis.ledger.proof import Proof
+    from axis.ledger.tiles import TileNodes
+    from axis.services.ledger.entries import find_entry
+
+    place = place_of(name)
+    index: int | None
+    if isinstance(place, UUID):
+        entry = find_entry(session.engine, place)
+        index, log = entry.leaf_index, entry.log  # None: the notary has not ordered it yet
+    else:
+        index = place
+    source, _, note, checkpoint = open_log(session, log, tiles, key)
+    size = checkpoint.size
+    if index is None:
+        raise AxisError("ledger.unknown", name=name)
+    path = inclusion_proof(TileNodes(source.read, size), index, size)
+    made = Proof(index=index, path=tuple(path), checkpoint=note)
+    if as_json:
+        show_object(
+            {"index": index, "size": size, "path": [p.hex() for p in path], "checkpoint": note}
+        )
+    else:
+        click.echo(str(made), nl=False)
+
+
+@click.command
+@click.argument("old", type=click.Path(exists=True, dir_okay=False, path_type=Path))
+@click.option(
+    "--with",
+    "other",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="Another checkpoint; default: the newest one of the log.",
+)
+@log_option
+@click.option(
+    "--source",
+    "tiles",
+    cls=Renamed,
+    formerly=["--tiles"],
+    help="Folder or URL of the log; default: our own folder.",
+)
+@key_option
+@click.option(
+    "--convict",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="File for the proof, if the two contradict each other.",
+)
+@json_option
+@click.pass_context
+def consistency(
+    context: click.Context,
+    old: Path,
+    other: Path | None,
+    log: int | None,
+    tiles: str | None,
+    key: str | None,
+    convict: Path | None,
+    as_json: bool,
+) -> None:
+    """Prove that the log of now begins with the log of the checkpoint in the file OLD.
+
+    With two checkpoints that contradict each other, prints and keeps the proof that the log told
+    two stories, and exits 1.
+
+    \b
+    Examples:
+      axis ledger consistency yesterday.checkpoint
+      axis ledger consistency mine.checkpoint --with theirs.checkpoint --convict split.json
+    """
+    from axis.services.ledger.watching import compare_checkpoints
+
+    source, vkey, newest, checkpoint = open_log(context.obj, log, tiles, key)
+    kept = _read_note(old)
+    note = _read_note(other) if other else newest
+    compared = compare_checkpoints(source, vkey, kept, note, size=checkpoint.size)
+    if compared.split is not None:
+        contradiction = compared.split.encode()
+        if convict is not None:
+            convict.write_bytes(contradiction)
+        say("the log told two stories; keep this:")
+        click.echo(contradiction.decode())
+        context.exit(1)
+    row = {
+        "consistent": True,
+        "old_size": compared.old_size,
+        "new_size": compared.new_size,
+        "path": [base64.b64encode(value).decode() for value in compared.path],
+    }
+    show_fields(row, as_json=as_json)
+
+
+def _read_note(path: Path) -> str:
+    """Return the text of a signed note with the line ends that were signed."""
+    return read_file(path).decode("utf-8-sig", "replace").replace("\r\n", "\n")

@@ -1,0 +1,47 @@
+"""``axis ledger timestamp``: write the newest time stamp as files that OpenSSL reads."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import click
+
+from axis.commands.support.ledger_files import log_option, show_fields
+from axis.commands.support.output import json_option
+from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.session import Session
+
+
+@click.command
+@click.option(
+    "--output",
+    "-o",
+    "folder",
+    cls=Renamed,
+    formerly=["--to"],
+    type=click.Path(file_okay=False, path_type=Path),
+    default=".",
+    help="Folder for the files; default: here.",
+)
+@log_option
+@json_option
+@click.pass_obj
+def timestamp(session: Session, folder: Path, log: int | None, as_json: bool) -> None:
+    """Write the newest stamped checkpoint and its time stamp (RFC 3161) as two files.
+
+    \b
+    Examples:
+      axis ledger timestamp --output stamps
+      axis ledger timestamp --log 2026 --json
+    """
+    from axis.services.ledger.checkpoints import newest_timestamp
+
+    newest = newest_timestamp(session.engine, log)
+    folder.mkdir(parents=True, exist_ok=True)
+    stamped, token = folder / "stamped.checkpoint", folder / "stamped.tsr"
+    stamped.write_text(newest.note, encoding="utf-8")
+    token.write_bytes(newest.token)
+    show_fields(
+        {"log": newest.log, "size": newest.size, "checkpoint": str(stamped), "token": str(token)},
+        as_json=as_json,
+    )

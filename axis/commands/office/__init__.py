@@ -1,0 +1,1 @@
+"""The ``axis office`` commands."""

@@ -1,0 +1,229 @@
+"""``axis office history|successors|resolve|diff``: query the directory at any time."""
+
+from __future__ import annotations
+
+import sys
+from datetime import datetime, timedelta
+from typing import Any
+
+import click
+
+from axis.commands.office.directory import (
+    at_option,
+    instant_of,
+    open_directory,
+    parse_until,
+    span_of,
+)
+from axis.commands.support.language import translate
+from axis.commands.support.output import (
+    instant,
+    rows_option,
+    show_object,
+    show_rows,
+    shown_cell,
+    vietnam_time,
+)
+from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.session import Session
+
+
+@click.command
+@click.argument("code")
+@rows_option
+@click.pass_obj
+def history(session: Session, code: str, as_json: bool) -> None:
+    """Tell everything that was recorded about an office, corrected facts too.
+
+    \b
+    Examples:
+      axis office history H44
+      axis office history 07942 --json
+    """
+    from axis.services.offices.queries import office_history
+
+    office_id, lines = office_history(session.engine, code, instant_of(None))
+    rows = []
+    for line in lines:
+        what, said = _said(line.fact, office_id)
+        rows.append(
+            {
+                "change": line.told.version,
+                "recorded_at": instant(line.told.recorded_at),
+                "recorded_by": line.told.recorded_by,
+                "what": what,
+                "says": said,
+                **_span(line.fact),
+                "legal_basis": getattr(line.fact, "legal_basis", line.told.legal_basis),
+                "corrected_by": line.corrected.version if line.corrected else None,
+            }
+        )
+    columns = ("change", "what", "says", "valid_from", "valid_to", "legal_basis", "recorded_by")
+    show_rows(rows, as_json=as_json, columns=(*columns, "corrected_by"))
+
+
+@click.command
+@click.argument("code")
+@at_option
+@rows_option
+@click.pass_obj
+def successors(session: Session, code: str, at_text: str | None, as_json: bool) -> None:
+    """List the working offices that an office was succeeded by, at the end of all chains.
+
+    \b
+    Examples:
+      axis office successors H62
+      axis office successors 01.001.00007 --at 2025-07-02 --json
+    """
+    from axis.directory.difference import successors_of
+    from axis.services.offices.queries import find_record
+
+    at = instant_of(at_text)
+    directory = open_directory(session)
+    successor_offices = successors_of(directory, find_record(directory, code, at), at)
+    rows = []
+    for office_id, way in successor_offices.items():
+        office = directory.office(office_id, at)
+        if office is not None:
+            rows.append({"code": office.code, "name": office.name, "way": " → ".join([code, *way])})
+    show_rows(rows, as_json=as_json, columns=("code", "name", "way"))
+
+
+@click.command
+@click.argument("code")
+@at_option
+@click.option("--scheme", help="Look the code up in this list only, such as statistics.")
+@click.option("--subunit", help="The old sub-unit that the letter names.")
+@click.option("--document-type", help="The letter's document type.")
+@rows_option
+@click.pass_obj
+def resolve(
+    session: Session,
+    code: str,
+    at_text: str | None,
+    scheme: str | None,
+    subunit: str | None,
+    document_type: str | None,
+    as_json: bool,
+) -> None:
+    """Tell which office a letter to a code is served to; exit 1 if it would be held.
+
+    \b
+    Examples:
+      axis office resolve H62 --at 2025-07-02
+      axis office resolve 01.001.00007 --at 2025-07-02 --json
+    """
+    from axis.directory.values import Served
+
+    at = instant_of(at_text)
+    directory = open_directory(session)
+    resolution = directory.resolve(
+        code, at, scheme=scheme, subunit=subunit, document_type=document_type
+    )
+    office = directory.office(resolution.office_id, at)
+    system = directory.system_of(resolution.office_id, at)
+    answer: dict[str, Any] = {
+        "written": code,
+        "at": instant(at),
+        "outcome": "served" if isinstance(resolution, Served) else "held",
+        "office_id": resolution.office_id,
+        "code": office.code if office else None,
+        "name": office.name if office else None,
+        "system_id": system.system_id if system else None,
+    }
+    if not isinstance(resolution, Served):
+        candidates = [directory.office(key, at) for key in resolution.candidates]
+        answer |= {
+            "reason": resolution.reason,
+            "assigned_to": resolution.assigned_to,
+            "candidates": [f"{c.code} {c.name}" for c in candidates if c],
+        }
+    answer["via"] = [
+        {
+            "kind": step.kind,
+            "from": step.from_office_id,
+            "to": step.to_office_id,
+            "effective_at": instant(step.effective_at),
+            "legal_basis": step.legal_basis,
+            "rule": step.rule,
+        }
+        for step in resolution.via
+    ]
+    answer["directory_version"] = directory.version
+    if as_json:
+        show_object(answer)
+    else:
+        answer["via"] = "\n".join(
+            f"{step.kind} on {vietnam_time(step.effective_at)}: {step.legal_basis}"
+            for step in resolution.via
+        )
+        if isinstance(resolution, Served):
+            answer["outcome"] = translate("this office receives it")
+        answer["candidates"] = "\n".join(answer.get("candidates", ()))
+        rows = [
+            {"what": key, "value": shown_cell(key, value)} for key, value in answer.items() if value
+        ]
+        show_rows(rows, as_json=False, columns=("what", "value"))
+    if not isinstance(resolution, Served):
+        sys.exit(1)
+
+
+@click.command
+@click.option("--from", "from_text", metavar="DAY", required=True, help="The earlier instant.")
+@click.option(
+    "--until",
+    "to_text",
+    cls=Renamed,
+    formerly=["--to"],
+    metavar="DAY",
+    help="The later instant; default: now.",
+)
+@rows_option
+@click.pass_obj
+def diff(session: Session, from_text: str, to_text: str | None, as_json: bool) -> None:
+    """List what is different in the country between two instants.
+
+    \b
+    Examples:
+      axis office diff --from 2025-06-30 --until 2025-07-02
+      axis office diff --from 2026-04-01 --json
+    """
+    from axis.directory.difference import differences
+
+    directory = open_directory(session)
+    rows = (
+        {
+            "code": difference.code,
+            "what": difference.what,
+            "before": difference.before,
+            "after": difference.after,
+            "office_id": difference.office_id,
+        }
+        for difference in differences(directory, instant_of(from_text), _parse_last(to_text))
+    )
+    show_rows(rows, as_json=as_json, columns=("code", "what", "before", "after"))
+
+
+def _said(fact: Any, office_id: str) -> tuple[str, str]:
+    """Return a fact's kind and content, without ids and times."""
+    what = type(fact).__name__.removesuffix("Fact").lower()
+    hidden = {"office_id", "start", "end", "effective", "legal_basis", "variant"}
+    fields = type(fact).__struct_fields__
+    words = [str(getattr(fact, name)) for name in fields if name not in hidden]
+    if fact.office_id != office_id:
+        what = f"{what} of {fact.office_id}"
+    return what, " ".join(word for word in words if word not in ("", "None"))
+
+
+def _span(fact: Any) -> dict[str, str | None]:
+    from axis.directory.values import moment
+
+    if hasattr(fact, "start"):
+        return span_of(fact)
+    effective = moment(fact.effective) if hasattr(fact, "effective") else None
+    return {"valid_from": instant(effective) if effective else None, "valid_to": None}
+
+
+def _parse_last(text: str | None) -> datetime:
+    """Return the last instant of a day, or the instant that the text names."""
+    return max(instant_of(text), parse_until(text) - timedelta(microseconds=1))

@@ -1,0 +1,151 @@
+"""``axis office rehearse|rule``: simulate a plan, and route the documents of a split office."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import click
+
+from axis.commands.office.directory import by_option, instant_of
+from axis.commands.support.import_problems import show_remarks, showing_problems
+from axis.commands.support.language import translate
+from axis.commands.support.output import (
+    instant,
+    json_option,
+    say,
+    show_object,
+    show_rows,
+    vietnam_time,
+)
+from axis.commands.support.session import Session
+
+
+@click.command
+@click.argument("plan", type=click.Path(exists=True, path_type=Path))
+@click.option(
+    "--on", "on_text", metavar="DAY", help="The day asked about; default: of the last act."
+)
+@json_option
+@click.pass_obj
+def rehearse(session: Session, plan: Path, on_text: str | None, as_json: bool) -> None:
+    """Apply a plan to a copy and tell what would happen; nothing is recorded.
+
+    Answers: codes that are lost and where letters to them go, offices that change their system,
+    systems without an office, documents on their way that are redirected or held, certificates of
+    offices that end.
+
+    \b
+    Examples:
+      axis office rehearse plan.csv
+      axis office rehearse plan.csv --on 2025-07-01 --json
+    """
+    from axis.formats.reading import load_list
+    from axis.services.offices.changes import rehearse_plan
+
+    with showing_problems(session, as_json=as_json):
+        rehearsed = rehearse_plan(
+            session.engine,
+            load_list(plan),
+            source=plan.name,
+            on=instant_of(on_text) if on_text else None,
+            grace=timedelta(days=session.settings.directory.grace_days),
+            now=datetime.now(UTC),
+        )
+    if rehearsed.plan.table:
+        show_remarks(rehearsed.plan.table.remarks, session.lang)
+    on, counts, effects = instant(rehearsed.on), rehearsed.plan.summary(), rehearsed.effects
+    if as_json:
+        answer = asdict(effects)
+        for row in answer["expiring"]:
+            row["until"] = instant(row["until"])
+        show_object({"on": on, **counts, **answer})
+        return
+    say(
+        "on {day}: {counts}",
+        day=vietnam_time(rehearsed.on),
+        counts=", ".join(f"{value} {translate(key)}" for key, value in counts.items()),
+    )
+    for title, rows, columns in (
+        (translate("codes lost"), effects.lost_codes, ("code", "name", "served_by")),
+        (
+            translate("offices with another system"),
+            effects.rehomed,
+            ("code", "name", "before", "after"),
+        ),
+        (
+            translate("documents on their way"),
+            effects.redirections,
+            ("delivery_id", "address", "outcome", "to"),
+        ),
+        (
+            translate("certificates that expire"),
+            effects.expiring,
+            ("certificate", "code", "name", "until"),
+        ),
+    ):
+        say(f"{title}: {len(rows)}")
+        if rows:
+            show_rows([asdict(row) for row in rows], as_json=False, columns=columns)
+    idle = ", ".join(effects.idle_systems) or translate("none")
+    say("systems without an office: {names}", names=idle)
+
+
+@click.command
+@click.argument("code")
+@click.option("--default", default="", metavar="CODE", help="Takes what no other rule takes.")
+@click.option("--hold", default="", metavar="PERSON", help="Decides about each letter.")
+@click.option("--subunit", multiple=True, metavar="NAME=CODE", help="By the old sub-unit named.")
+@click.option("--document-type", multiple=True, metavar="TYPE=CODE", help="By document type.")
+@click.option("--on", "on_text", metavar="DAY", help="From when on; default: now.")
+@by_option
+@json_option
+@click.pass_obj
+def rule(
+    session: Session,
+    code: str,
+    default: str,
+    hold: str,
+    subunit: tuple[str, ...],
+    document_type: tuple[str, ...],
+    on_text: str | None,
+    recorded_by: str,
+    as_json: bool,
+) -> None:
+    """Say where letters to a divided office go from now on.
+
+    \b
+    Examples:
+      axis office rule 01.001.00007 --default 00025
+      axis office rule 01.001.00007 --document-type "Báo cáo=00008" --hold "Nguyễn Thị B"
+    """
+    from axis.directory.reorganisations import parse_pairs
+    from axis.services.offices.changes import set_rules
+
+    try:
+        subunits = parse_pairs(";".join(subunit))
+        document_types = parse_pairs(";".join(document_type))
+    except ValueError as error:
+        raise click.BadParameter(f"{error}: expected NAME=CODE") from error
+    start = instant_of(on_text)
+    with showing_problems(session, as_json=as_json):
+        plan, version = set_rules(
+            session.engine,
+            code,
+            start=start,
+            default=default,
+            hold=hold,
+            subunits=subunits,
+            document_types=document_types,
+            by=recorded_by,
+            now=datetime.now(UTC),
+        )
+    if as_json:
+        show_object({**plan.summary(), "version": version})
+    else:
+        say(
+            "{added} rules recorded; directory version {version}",
+            added=len(plan.change.added),
+            version=version,
+        )

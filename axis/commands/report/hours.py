@@ -1,0 +1,59 @@
+"""``axis report hours``: count sent and received documents by hour, level and message type."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import click
+
+from axis.commands.office.directory import instant_of, parse_until
+from axis.commands.support.output import rows_option, show_rows
+from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.selection import known_type
+from axis.commands.support.session import Session
+
+
+@click.command
+@click.option(
+    "--from",
+    "since",
+    cls=Renamed,
+    formerly=["--since"],
+    metavar="DAY",
+    help="From this day or instant; default: an hour before.",
+)
+@click.option("--until", metavar="DAY", help="Last day, or end as an instant; default: now.")
+@click.option("--by", type=click.Choice(["office", "level"]), default="office", help="Each row is.")
+@click.option("--type", "kind", metavar="TYPE", callback=known_type, help="One message type only.")
+@click.option("--office", "code", metavar="CODE", help="One office only.")
+@rows_option
+@click.pass_obj
+def hours(
+    session: Session,
+    since: str | None,
+    until: str | None,
+    by: str,
+    kind: str | None,
+    code: str | None,
+    as_json: bool,
+) -> None:
+    """Count what offices sent and got in whole hours: two days, or 31 by level or of one office.
+
+    The same rows as GET /v1/statistics; docs/integrate/statistics.md says what each column counts.
+
+    \b
+    Examples:
+      axis report hours --by level --csv
+      axis report hours --from 2026-11-20 --until 2026-11-20 --type dossier --json
+    """
+    from dataclasses import asdict
+
+    from axis.services.reports.statistics.feed import COLUMNS, By, statistics, whole_hours
+
+    end = parse_until(until)
+    begin, end = whole_hours(instant_of(since) if since else end - timedelta(hours=1), end)
+    hours = statistics(
+        session.engine, None, since=begin, until=end, by=By(by), kind=kind, code=code
+    )
+    rows: list[dict[str, object]] = [asdict(row) for row in hours]
+    show_rows(rows, as_json=as_json, columns=COLUMNS)

@@ -1,0 +1,1 @@
+"""Shared code of the commands: options, output, translation and authorization."""

@@ -1,0 +1,212 @@
+"""Make a command check the caller's role, and record who changed or looked at what, and why."""
+
+from __future__ import annotations
+
+from copy import copy
+from functools import wraps
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from axis.formats.bounded import read_file
+from axis.formats.sanitizing import host_of
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from axis.commands.support.session import Session
+    from axis.services.accounts.admin_actions import Order
+    from axis.trust.roles import Role
+
+
+class _SecretUrl(click.types.StringParamType):
+    """A web address whose path may be a secret; only its host is recorded."""
+
+
+SECRET_URL = _SecretUrl()
+
+_WHY = "The reason, for the ledger."
+
+
+def answerable(command: click.Command, words: str, role: Role) -> click.Command:
+    """Return a command that first checks that the caller has ``role``, and then records the call.
+
+    A command with ``--yes`` that is called without it only shows what it would do: the role is
+    checked, and nothing is recorded.
+    """
+
+    def answer(context: click.Context, why: str | None) -> None:
+        order = _order(context, words, role, why)
+        _answer(context.obj, order, only_shows=_only_shows(context.params))
+
+    return _with_why(command, answer)
+
+
+def recorded_reading(command: click.Command, words: str, role: Role) -> click.Command:
+    """Return a command that first checks that the caller has ``role``, and records what it shows.
+
+    With ``--by``, ``axis stuck`` only counts, which needs no role unless it is for one document.
+    What a command does with ``--yes`` is recorded as an act. Accounts outside the caller's group
+    cannot open the files that it writes.
+    """
+
+    def record(context: click.Context, why: str | None) -> None:
+        from axis.workers.process import keep_files_private
+
+        keep_files_private(0o027)
+        given = context.params
+        only_counts = words == "stuck" and given["by"] is not None and given["document"] is None
+        if not only_counts and not given.get("yes"):
+            _record_reading(context, words, role, why)
+
+    return _with_why(command, record)
+
+
+def _with_why(
+    command: click.Command, first: Callable[[click.Context, str | None], None]
+) -> click.Command:
+    """Return a command with the option ``--why`` that calls ``first`` before it does anything."""
+    wrapped = copy(command)
+    wrapped.params = list(command.params)
+    adds_why = all(parameter.name != "why" for parameter in wrapped.params)
+    if adds_why:
+        wrapped.params.append(click.Option(["--why"], help=_WHY))
+    work = command.callback
+    assert work is not None  # noqa: S101  every command of ours does something
+
+    @wraps(work)
+    def callback(*arguments: Any, **values: Any) -> Any:
+        why = values.pop("why") if adds_why else values.get("why")
+        first(click.get_current_context(), why)
+        return work(*arguments, **values)
+
+    wrapped.callback = callback
+    return wrapped
+
+
+def _record_reading(context: click.Context, words: str, role: Role, why: str | None) -> None:
+    from datetime import UTC, datetime
+
+    from axis.commands.ledger.entries import place_of
+    from axis.commands.support.output import filters
+    from axis.services.accounts.access_log import Look, begin_reading
+    from axis.services.accounts.os_account import account
+    from axis.services.installation.resources import open_sealer_if_readable
+
+    session: Session = context.obj
+    given = context.params
+    document, delivery_id = given.get("document") or given.get("story"), given.get("delivery_id")
+    # An argument asks for all about a document; the option --document only restricts a list.
+    is_whole = any(
+        isinstance(p, click.Argument)
+        for p in context.command.params
+        if p.name in ("document", "story")
+    )
+    look = Look(
+        who=account(),
+        action=words,
+        document=document if is_whole else None,
+        delivery_ids=given.get("delivery_ids") or ([delivery_id] if delivery_id else ()),
+        entry=place_of(given["entry"]) if "entry" in given else None,
+        log=given.get("log"),
+        criteria=sorted(str(parameter.name) for parameter in filters(context)),
+        text=" ".join(given.get("words") or ()) or document or "",
+        why=why,
+    )
+    sealer = open_sealer_if_readable(session.settings)
+    begin_reading(session.engine, sealer, look, role=role, now=datetime.now(UTC))
+
+
+def _only_shows(values: Mapping[str, Any]) -> bool:
+    return values.get("yes") is False or values.get("dry_run") is True
+
+
+def _answer(session: Session, order: Order, *, only_shows: bool) -> None:
+    from datetime import UTC, datetime
+
+    from axis.services.accounts.admin_actions import begin, demand
+    from axis.trust.roles import asks_for_two
+
+    if only_shows:
+        demand(session.engine, order)
+        return
+    two_persons = asks_for_two(order.command, session.settings.people.two_persons)
+    begin(session.engine, session.sealer, order, two_persons=two_persons, now=datetime.now(UTC))
+
+
+def _order(context: click.Context, words: str, role: Role, why: str | None) -> Order:
+    from axis.services.accounts.admin_actions import Order
+    from axis.services.accounts.os_account import account
+
+    given = {
+        parameter.name: _plain(parameter, context.params.get(parameter.name))
+        for parameter in context.command.params
+        if parameter.name
+        and parameter.name not in ("why", "yes", "as_json")
+        and (not _is_secret(parameter) or isinstance(parameter.type, click.Path))
+    }
+    said = {name: value for name, value in given.items() if value not in (None, [], False)}
+    hidden = _hidden(context)
+    return Order(
+        who=account(),
+        role=role,
+        command=words,
+        arguments=said,
+        why=why,
+        secrets=context.obj.sealer.digest(hidden) if hidden else b"",
+    )
+
+
+def _hidden(context: click.Context) -> bytes:
+    """Return what is secret in the arguments, so that an approval covers it: options and files."""
+    from pathlib import Path
+
+    hidden = []
+    for parameter in context.command.params:
+        value = context.params.get(parameter.name or "")
+        if value is None or not (_is_secret(parameter) or parameter.type is SECRET_URL):
+            continue
+        if not isinstance(parameter.type, click.Path):
+            content = str(value).encode()
+        else:
+            content = read_file(Path(value)) if Path(value).is_file() else b""
+        hidden.append(f"{parameter.name} {len(content)} ".encode() + content)
+    return b"".join(hidden)
+
+
+def _is_secret(parameter: click.Parameter) -> bool:
+    """Return whether an option takes a secret or a file with one: it has ``hide_input``."""
+    return isinstance(parameter, click.Option) and parameter.hide_input
+
+
+def _plain(parameter: click.Parameter, value: Any) -> Any:
+    """Return an argument as JSON; a file or a folder becomes its path and its content's digest."""
+    from pathlib import Path
+
+    if isinstance(value, tuple | list):
+        return [_plain(parameter, item) for item in value]
+    if value is None or isinstance(value, bool | int):
+        return value
+    if parameter.type is SECRET_URL:
+        return host_of(value)
+    if isinstance(parameter.type, click.Path) or isinstance(value, Path):
+        if _is_secret(parameter):
+            return {"path": str(value)}  # a secret that people chose can be guessed by its digest
+        return {"path": str(value), "sha256": _digest(Path(value))}
+    return str(value)
+
+
+def _digest(path: Any) -> str | None:
+    """Return the SHA-256 of a file, or of the names and digests in a folder; None if missing."""
+    import hashlib
+
+    if path.is_file():
+        with path.open("rb") as file:
+            return hashlib.file_digest(file, "sha256").hexdigest()
+    if not path.is_dir():
+        return None
+    whole = hashlib.sha256()
+    for below in sorted(path.rglob("*")):
+        if below.is_file():
+            whole.update(f"{below.relative_to(path)}\0{_digest(below)}\n".encode())
+    return whole.hexdigest()

@@ -1,0 +1,157 @@
+"""Click groups that import a command only when it is called, and suggest similar commands."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from difflib import get_close_matches
+from importlib import import_module
+from typing import Any
+
+import click
+from click.exceptions import NoSuchCommand
+from click.shell_completion import CompletionItem
+
+from axis.commands.support.authorization import answerable, recorded_reading
+from axis.commands.support.confirmation import with_confirmation
+from axis.commands.support.files import as_on_disk
+from axis.commands.support.language import (
+    in_language,
+    language_of_call,
+    speaking,
+    translate,
+    with_common_options_first,
+)
+from axis.commands.support.suggestions import say_alike
+from axis.errors import AxisError
+from axis.trust.roles import DUTIES, READS
+
+#: A command as ``module:attribute``, or the table of a subgroup.
+Table = str | Mapping[str, str | Mapping[str, str]]
+
+_MOST = 5  #: the most suggestions for an unknown command
+
+
+class LazyGroup(click.Group):
+    """A click group whose commands are listed in a table."""
+
+    def __init__(
+        self,
+        name: str,
+        table: Mapping[str, Table],
+        *,
+        summaries: Mapping[str, str],
+        sections: Mapping[str, Collection[str]] | None = None,
+        path: str = "",
+        **rest: Any,
+    ) -> None:
+        super().__init__(name, **rest)
+        self._table = table
+        self._summaries = summaries
+        self._sections = sections or {}
+        self._path = path
+
+    def main(self, args: Sequence[str] | None = None, *rest: Any, **named: Any) -> Any:
+        """Run in the language that the arguments ask for; usage errors use it too."""
+        import sys
+
+        given = sys.argv[1:] if args is None else args
+        words = with_common_options_first([as_on_disk(word) for word in given])
+        with speaking(language_of_call(words)):
+            return super().main(words, *rest, **named)
+
+    def invoke(self, ctx: click.Context) -> Any:
+        """Run the command; where it knows no such office or system, name those alike."""
+        try:
+            return super().invoke(ctx)
+        except AxisError as error:
+            if not self._path:
+                say_alike(ctx.obj, error)
+            raise
+
+    def list_commands(self, ctx: click.Context) -> list[str]:
+        """Return the commands in the order of the table."""
+        return list(self._table)
+
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+        """Import a command, and add role check, confirmation and translated help."""
+        target = self._table.get(cmd_name)
+        if target is None:
+            return None
+        words = f"{self._path}{cmd_name}"
+        if not isinstance(target, str):
+            return LazyGroup(
+                cmd_name,
+                target,
+                summaries=self._summaries,
+                path=f"{words} ",
+                help=self._summaries[words],
+                no_args_is_help=True,
+            )
+        module, _, attribute = target.partition(":")
+        command: click.Command = getattr(import_module(module), attribute)
+        if words in READS:
+            command = recorded_reading(command, words, READS[words])
+        if words in DUTIES:
+            command = answerable(command, words, DUTIES[words])
+        return in_language(with_confirmation(command, words))
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        """Find the command; if there is none, suggest similar ones."""
+        try:
+            return super().resolve_command(ctx, args)
+        except NoSuchCommand as error:
+            near = ", ".join(f"{ctx.command_path} {words}" for words in self._near(args[0]))
+            told = translate("No such command {name!r}.").format(name=error.command_name)
+            hint = translate("Near it: {commands}.").format(commands=near) if near else ""
+            raise click.UsageError(f"{told} {hint}".strip(), ctx) from None
+
+    def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Write the help in the current language."""
+        click.Group.format_help(in_language(self), ctx, formatter)
+
+    def get_short_help_str(self, limit: int = 45) -> str:
+        """Return the line for a list of commands."""
+        return click.Group.get_short_help_str(in_language(self), limit)
+
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """List the commands; the top group lists them in sections, and imports nothing."""
+        if not self._sections:
+            super().format_commands(ctx, formatter)
+        width = max((len(word) for word in self._table), default=0)
+        for title, words in self._sections.items():
+            with formatter.section(translate(title)):
+                formatter.write_dl([(word.ljust(width), self._summary(word)) for word in words])
+
+    def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
+        """Complete a word; the top group imports nothing."""
+        if self._path or (not incomplete[:1].isalpha() and incomplete):
+            return super().shell_complete(ctx, incomplete)
+        return [
+            CompletionItem(word, help=self._summary(word))
+            for word in self._table
+            if word.startswith(incomplete)
+        ]
+
+    def _summary(self, word: str) -> str:
+        return translate(self._summaries[f"{self._path}{word}"])
+
+    def _near(self, word: str) -> list[str]:
+        """Return the commands here and in subgroups with a word similar to this one."""
+        if alike := get_close_matches(word, self._table, n=_MOST):
+            return alike
+        below = _paths(self._table)
+        also = get_close_matches(word, {part for path in below for part in path.split()}, n=1)
+        return [path for path in below if set(path.split()) & {word, *also}][:_MOST]
+
+
+def _paths(table: Mapping[str, Table], above: str = "") -> list[str]:
+    """Return the full name of every command."""
+    paths = []
+    for word, target in table.items():
+        if isinstance(target, str):
+            paths.append(f"{above}{word}")
+        else:
+            paths += _paths(target, f"{above}{word} ")
+    return paths

@@ -1,0 +1,119 @@
+"""Shared by the commands for a log: open its files, and read verifier keys."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from axis.commands.support.language import translate
+from axis.commands.support.output import show_object, show_table, shown_cell
+from axis.commands.support.session import Session
+from axis.errors import AxisError
+
+if TYPE_CHECKING:
+    from sqlalchemy import Engine
+
+    from axis.ledger.checkpoint import Checkpoint
+    from axis.ledger.note import VerifierKey
+    from axis.services.ledger.tilesource import TileSource
+
+log_option = click.option("--log", type=int, help="Year of the log; default: the newest.")
+key_option = click.option("--key", help="Verifier key or a file that holds it; default: our own.")
+why_option = click.option("--why", required=True, help="The reason, for the ledger.")
+source_option = click.option("--source", help="Folder or URL of the log; default: our own folder.")
+
+
+def open_log(
+    session: Session, log: int | None, tiles: str | None, key: str | None
+) -> tuple[TileSource, VerifierKey, str, Checkpoint]:
+    """Return a log's files, its key, and its newest checkpoint as a signed note and verified."""
+    from axis.ledger.checkpoint import verify_checkpoint
+    from axis.services.ledger.signing import folder_of
+    from axis.services.ledger.tilesource import open_source
+
+    if tiles is not None and key is None:
+        raise click.UsageError("a log of others needs --key")
+    year = log or 0
+    if tiles is None:
+        year = newest_log(session.engine, log)
+    source: TileSource = (
+        open_source(tiles) if tiles is not None else folder_of(session.settings, year)
+    )
+    vkey = read_key(key) if key is not None else own_key(session, year)
+    note = source.read_checkpoint()
+    if note is None:
+        raise AxisError("ledger.no-checkpoint", log=year)
+    return source, vkey, note, verify_checkpoint(note, vkey).checkpoint
+
+
+def newest_log(engine: Engine, log: int | None) -> int:
+    """Return the year of the log that was asked for; default: the newest log."""
+    from axis.services.ledger import checkpoints
+
+    return checkpoints.newest_log(engine) if log is None else log
+
+
+def own_key(session: Session, log: int) -> VerifierKey:
+    """Return the verifier key of our own log."""
+    from axis.services.ledger.signing import signer_of
+
+    return signer_of(session.settings, log).verifier
+
+
+def read_key(key: str) -> VerifierKey:
+    """Return a verifier key from its text or from the file that holds it."""
+    from axis.ledger.note import parse_verifier_key
+
+    return parse_verifier_key(_read_key_text(key))
+
+
+def read_keys(keys: str) -> list[VerifierKey]:
+    """Return verifier keys: the given text as one key, or one from each line of a file."""
+    from axis.ledger.note import parse_verifier_key
+
+    text = _read_key_text(keys)
+    lines = [line for line in text.splitlines() if line.strip() and not line.startswith("#")]
+    return [parse_verifier_key(line) for line in lines or [keys]]
+
+
+def _read_key_text(key: str) -> str:
+    """Return the text of the file that ``key`` names, or else ``key`` itself."""
+    from axis.formats.decoding import read_text
+
+    try:
+        return read_text(Path(key)) if Path(key).is_file() else key
+    except ValueError:
+        return key  # the file has no text, so the error names it
+
+
+def show_fields(row: dict[str, object], *, as_json: bool) -> None:
+    """Print one object, as JSON or as a table of its fields."""
+    if as_json:
+        show_object(row)
+    else:
+        show_table(
+            ("", ""),
+            [
+                (translate(name.replace("_", " ")), shown_cell(name, value).rstrip("\n"))
+                for name, value in row.items()
+            ],
+        )
+
+
+@contextmanager
+def progress_bar(title: str) -> Iterator[Callable[[int, int], None]]:
+    """Show a bar on stderr while the block runs, if that is a terminal."""
+    from rich.console import Console
+    from rich.progress import Progress
+
+    console = Console(stderr=True)
+    if not console.is_terminal:
+        yield lambda done, size: None
+        return
+    with Progress(console=console) as bar:
+        task = bar.add_task(title, total=None)
+        yield lambda done, size: bar.update(task, completed=done, total=size)

@@ -1,0 +1,242 @@
+"""Arguments that name something on the command line: ids, systems, and filters of deliveries."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from datetime import timedelta
+from typing import TYPE_CHECKING, Any, TypeVar
+from uuid import UUID
+
+import click
+from click.core import ParameterSource
+
+from axis.commands.support.language import translate
+from axis.delivery.causes import CAUSES, WAITING
+from axis.errors import AxisError
+
+if TYPE_CHECKING:
+    from axis.commands.support.session import Session
+    from axis.services.deliveries.stuck import Filter
+
+_F = TypeVar("_F", bound=Callable[..., Any])
+
+STATES = ("held", "routed", "offered", "fetched", "parked")
+UNITS = {
+    "m": "minutes",
+    "phút": "minutes",
+    "h": "hours",
+    "giờ": "hours",
+    "d": "days",
+    "ngày": "days",
+}
+_AGE = re.compile(rf"(\d{{1,6}})\s*({'|'.join(UNITS)})")
+
+
+class Age(click.ParamType[timedelta]):
+    """A length of time such as 30m, 2h or 3d."""
+
+    name = "age"
+
+    def convert(
+        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
+    ) -> timedelta:
+        """Return the length of time."""
+        if isinstance(value, timedelta):
+            return value
+        found = _AGE.fullmatch(str(value).strip().lower())
+        if found is None:
+            told = translate("'{text}' is no length of time; write 30m, 2h or 3d")
+            self.fail(told.format(text=value), param, ctx)
+        return timedelta(**{UNITS[found[2]]: int(found[1])})
+
+
+class LevelName(click.ParamType[str]):
+    """A level of offices, also in Vietnamese: ``commune``, ``xã``, ``Cấp xã``."""
+
+    name = "level"
+
+    def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        """Return the level as the directory has it."""
+        from axis.directory.column_names import expected, meant
+        from axis.directory.values import Level
+
+        level = meant(Level, value)
+        if level is None:
+            self.fail(f"{value}: {expected(Level)}", param, ctx)
+        return level.value
+
+
+class Id(click.ParamType[UUID]):
+    """An id that the axis gave; anything else is not found, as an id that nothing has."""
+
+    name = "id"
+
+    def __init__(self, code: str, fact: str) -> None:
+        """Take the error for what is no id, and the name of the fact that has the text."""
+        self._code = code
+        self._fact = fact
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> UUID:
+        """Return the id.
+
+        Raises:
+            AxisError: it is none.
+        """
+        if isinstance(value, UUID):
+            return value
+        try:
+            return UUID(value.strip())
+        except ValueError as error:
+            raise AxisError(self._code, **{self._fact: value}) from error
+
+
+class CredentialId(click.ParamType[str]):
+    """The id of a token, secret or enrolment; of a whole token or code only its id is kept.
+
+    Anything else may be a secret, and is refused before the call is recorded.
+    """
+
+    name = "id"
+
+    def __init__(self, code: str, kind: str) -> None:
+        """Take the error for what is no id, and what it is the id of."""
+        self._code = code
+        self._kind = kind
+
+    def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        """Return the id.
+
+        Raises:
+            AxisError: it is none.
+        """
+        found = _CREDENTIAL.fullmatch(value.strip())
+        if found is None:
+            raise AxisError(self._code, kind=self._kind, credential=f"{value[:4]}…")
+        return found[1]
+
+
+_CREDENTIAL = re.compile(r"(?:ax[a-z]_)?([0-9a-f]{12}|[0-9a-f]{16})(?:_[\w-]+)?", re.ASCII)
+
+LEVEL = LevelName()
+DELIVERY = Id("delivery.no-id", "given")
+TOKEN = CredentialId("access.unknown", "token")
+SECRET = CredentialId("access.unknown", "secret")
+ENROLLMENT = CredentialId("enrollment.unknown", "enrollment")
+REQUEST = Id("admin.request-unknown", "request")
+SILENCE = Id("alert.silence-unknown", "id")
+
+
+def known_system(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
+    """Return the id of a system, as callback of an argument or option; spaces do not count.
+
+    Otherwise a list about a misspelt system would be empty, as if there were nothing to do.
+
+    Raises:
+        AxisError: ``system.unknown``: there is no such system.
+    """
+    session: Session | None = context.obj  #: None where a call is only parsed
+    if value and session is not None and not context.resilient_parsing:
+        from axis.services.systems.registry import known_id
+
+        return known_id(session.engine, value)
+    return value
+
+
+def known_address(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
+    """Check that an office has or had a code, likewise.
+
+    Raises:
+        RecipientUnknownError: no office has or ever had it.
+    """
+    session: Session | None = context.obj
+    if value and session is not None and not context.resilient_parsing:
+        from axis.services.deliveries.stuck import demand_address
+
+        demand_address(session.engine, value)
+    return value
+
+
+def known_type(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
+    """Check that there is such a message type, likewise; a default need not be there.
+
+    Raises:
+        TypeUnknownError: there is none.
+    """
+    session: Session | None = context.obj
+    source = context.get_parameter_source(str(parameter.name))
+    given = value and source is not ParameterSource.DEFAULT
+    if given and session is not None and not context.resilient_parsing:
+        from axis.services.message_types.registry import show_type
+
+        show_type(session.engine, value)
+    return value
+
+
+def filter_options(function: _F) -> _F:
+    """Add the options that select deliveries to a command."""
+    for option in reversed(
+        (
+            click.option(
+                "--system", "system_id", callback=known_system, help="Only of this system."
+            ),
+            click.option(
+                "--office",
+                "address",
+                callback=known_address,
+                help="Only to the office with this code.",
+            ),
+            click.option(
+                "--state",
+                "states",
+                multiple=True,
+                type=click.Choice(STATES),
+                help="Only in this state; may be given several times.",
+            ),
+            click.option(
+                "--cause",
+                metavar="CAUSE",
+                type=click.Choice([*CAUSES, *WAITING]),
+                help="Only with this cause, such as no-system.",
+            ),
+            click.option("--document", help="Only of this DocumentId or number/notation."),
+            click.option("--older", type=Age(), help="Only what has waited longer: 30m, 2h, 3d."),
+            click.option(
+                "--limit",
+                default=10_000,
+                show_default=True,
+                type=click.IntRange(min=1),
+                help="At most so many.",
+            ),
+        )
+    ):
+        function = option(function)
+    return function
+
+
+def filter_of(session: Session, words: dict[str, Any], ids: tuple[Any, ...] = ()) -> Filter:
+    """Return the filter that a command's options describe.
+
+    Whether there is such a document is told here, after the role was checked, and not while the
+    options are read.
+
+    Raises:
+        AxisError: ``document.unknown``: there is none of this name.
+    """
+    from datetime import UTC, datetime
+
+    from axis.delivery.states import State
+    from axis.services.deliveries.stuck import Filter, demand_document
+
+    if words["document"]:
+        demand_document(session.engine, words["document"])
+    older = words["older"]
+    return Filter(
+        ids=ids,
+        system_id=words["system_id"],
+        address=words["address"],
+        states=tuple(State(state) for state in words["states"]),
+        cause=words["cause"],
+        document=words["document"],
+        before=datetime.now(UTC) - older if older is not None else None,
+    )

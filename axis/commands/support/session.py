@@ -1,0 +1,80 @@
+"""The context of one command line call: language, settings and database, opened on first use."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, cast
+
+if TYPE_CHECKING:
+    from sqlalchemy import Engine
+
+    from axis.errors import Lang
+    from axis.ledger.entry import Sealer
+    from axis.settings import Settings
+    from axis.workers.serve.processes import AdapterProcesses
+
+
+class Session:
+    """The context of one call of the command line."""
+
+    def __init__(self, *, lang: str, config: str | None, adapters: AdapterProcesses) -> None:
+        self.adapters = adapters
+        self.lang = cast("Lang", lang)
+        self._config = Path(config) if config else None
+
+    @cached_property
+    def settings(self) -> Settings:
+        """The settings, read once.
+
+        Raises:
+            AxisError: ``settings.invalid``: a key is unknown or a value has the wrong type.
+        """
+        from axis.settings import load_settings
+
+        return load_settings(self._config)
+
+    def settings_anew(self) -> Settings:
+        """Return the settings as people wrote them, without what a running axis added.
+
+        Raises:
+            AxisError: ``settings.invalid``: a key is unknown or a value has the wrong type.
+        """
+        from axis.settings import load_settings
+
+        return load_settings(self._config, anew=True)
+
+    @cached_property
+    def engine(self) -> Engine:
+        """The database, opened on first use and closed at the end of the call."""
+        from axis.services.installation.resources import open_database
+
+        return open_database(self.settings.database_url)
+
+    @cached_property
+    def sealer(self) -> Sealer:
+        """The sealer for ledger entries; a new installation gets its key here.
+
+        Raises:
+            AxisError: the key cannot be used.
+        """
+        from axis.services.installation.key_files import make_salt_key
+        from axis.services.installation.resources import open_sealer
+
+        path = self.settings.path(self.settings.notary.salt_key)
+        if not path.exists():
+            make_salt_key(path)
+        return open_sealer(self.settings)
+
+    @cached_property
+    def auditing(self) -> Engine:
+        """The database with an auditor's rights, opened on first use and closed like ``engine``."""
+        from axis.services.installation.resources import open_database
+
+        return open_database(self.settings.audit_database_url)
+
+    def close(self) -> None:
+        """Close the databases that were opened."""
+        for name in ("engine", "auditing"):
+            if name in vars(self):
+                getattr(self, name).dispose()

@@ -1,0 +1,111 @@
+"""The options with which commands take an office's signing key, and the password of a P12 file."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import reduce
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import click
+
+from axis.commands.support.language import translate
+from axis.commands.support.renamed_options import Renamed
+from axis.formats.bounded import read_file
+
+if TYPE_CHECKING:
+    from axis.trust.sign import Signer
+
+Command = TypeVar("Command", bound=Callable[..., Any])
+
+_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+
+
+class _Key(click.Path):
+    """A file, or a key in a token, which stays text."""
+
+    def convert(self, value: Any, param: Any, ctx: Any) -> Any:
+        if str(value).startswith("pkcs11:"):
+            return str(value)
+        return super().convert(value, param, ctx)
+
+
+_PASSWORD = (
+    click.option(
+        "--password",
+        prompt=True,
+        prompt_required=False,
+        hide_input=True,
+        help="Of a P12 file; without a value it is asked for, so that nobody else sees it.",
+    ),
+    click.option("--password-file", type=_FILE, hide_input=True, help="File with that password."),
+)
+
+
+def password_options(command: Command) -> Command:
+    """Add the options that :func:`password_of` reads."""
+    return reduce(lambda made, option: option(made), reversed(_PASSWORD), command)
+
+
+def password_of(password: str | None, password_file: Path | None) -> bytes | None:
+    """Return the password of a P12 file; None if none is given."""
+    if password_file is not None:
+        from axis.formats.decoding import read_secret
+
+        return read_secret(password_file)
+    return password.encode() if password is not None else None
+
+
+def key_options(*, required: bool) -> Callable[[Command], Command]:
+    """Add the options that :func:`open_signer` reads."""
+    options = (
+        click.option(
+            "--key",
+            type=_Key(exists=True, dir_okay=False, path_type=Path),
+            required=required,
+            help="The office's private key (PEM or P12, readable by its owner), or the pkcs11: URI"
+            " of a key in a token.",
+        ),
+        click.option(
+            "--certificate",
+            "cert",
+            cls=Renamed,
+            formerly=["--cert"],
+            type=_FILE,
+            help="Its certificate (PEM, DER or P7B); a P12 file has it.",
+        ),
+    )
+    return lambda command: reduce(
+        lambda made, option: option(made), reversed(options), password_options(command)
+    )
+
+
+def open_signer(
+    key: Path | str, cert: Path | None, password: bytes | None, *, pss: bool = False
+) -> Signer:
+    """Return the signer of packages whose key and certificate the options name.
+
+    Raises:
+        AxisError: the key or certificate cannot be used, or they do not belong together.
+        TokenUnavailableError: the token is not available now.
+    """
+    from axis.ledger.tokenuri import parse_token_uri
+    from axis.trust.certificates import read_one
+    from axis.trust.keys import has_certificate, load_key
+    from axis.trust.sign import signer_of
+    from axis.trust.token import open_token_key, signer_of_token
+
+    source = cert
+    if source is None and isinstance(key, Path) and has_certificate(key):
+        source = key
+    if source is None:
+        told = translate("the certificate of this key is missing: give --certificate")
+        raise click.UsageError(told)
+    certificate = read_one(read_file(source), source=str(source), password=password)
+    if isinstance(key, Path):
+        return signer_of(load_key(key, password=password), certificate, pss=pss)
+    if pss:
+        raise click.UsageError("--pss needs a key in a file")
+    uri = parse_token_uri(key)
+    opened = open_token_key(uri.module, token=uri.token, label=uri.label, pin_file=uri.pin_file)
+    return signer_of_token(opened, certificate)

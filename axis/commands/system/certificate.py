@@ -1,0 +1,110 @@
+"""``axis system certificate bind|list|release``: TLS client certificates of systems."""
+
+from __future__ import annotations
+
+import click
+
+from axis.commands.office.directory import by_option
+from axis.commands.support.language import translate
+from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
+from axis.commands.support.selection import known_system
+from axis.commands.support.session import Session
+from axis.commands.system.credentials import instant_now, scope_option, scopes_of, term_row
+
+
+@click.command
+@click.argument("system_id", metavar="SYSTEM")
+@click.argument("digest", metavar="SHA256")
+@scope_option
+@click.option("--days", type=click.IntRange(min=1), help="How long; default: as it is valid.")
+@by_option
+@json_option
+@click.pass_obj
+def bind(
+    session: Session,
+    system_id: str,
+    digest: str,
+    scope_words: tuple[str, ...],
+    days: int | None,
+    recorded_by: str,
+    as_json: bool,
+) -> None:
+    """Let a registered certificate prove in TLS that a caller is SYSTEM.
+
+    The certificate is named by the first digits of its SHA-256; ``axis cert register`` adds one.
+
+    \b
+    Examples:
+      axis system certificate bind vpubnd-h49 9c41e2
+      axis system certificate bind vpubnd-h49 9c41e2 --scope receive --json
+    """
+    from axis.services.systems.credentials import bind_client_certificate
+
+    sha256, changed = bind_client_certificate(
+        session.engine,
+        system_id,
+        digest,
+        scopes=scopes_of(scope_words),
+        days=days,
+        by=recorded_by,
+        now=instant_now(),
+    )
+    if as_json:
+        show_object({"sha256": sha256, "system_id": system_id, "changed": changed})
+    else:
+        done = translate("is bound to") if changed else translate("was bound before to")
+        say(f"{sha256.hex()[:12]} {done} {system_id}")
+
+
+@click.command("list")
+@click.argument("system_id", metavar="SYSTEM", required=False, callback=known_system)
+@rows_option
+@click.pass_obj
+def list_(session: Session, system_id: str | None, as_json: bool) -> None:
+    """List the certificates that speak for systems.
+
+    \b
+    Examples:
+      axis system certificate list
+      axis system certificate list vpubnd-h49 --json
+    """
+    from axis.services.systems.credentials import list_client_certificates
+
+    rows = [
+        {
+            "sha256": certificate.sha256,
+            "system_id": certificate.system_id,
+            "scopes": " ".join(sorted(certificate.scopes)),
+            **term_row(certificate.term),
+            "created_by": certificate.created_by,
+        }
+        for certificate in list_client_certificates(session.engine, system_id)
+    ]
+    columns = ("sha256", "system_id", "scopes", "state", "expires_at")
+    show_rows(rows, as_json=as_json, columns=columns)
+
+
+@click.command
+@click.argument("system_id", metavar="SYSTEM")
+@click.argument("digest", metavar="SHA256")
+@json_option
+@click.pass_obj
+def release(session: Session, system_id: str, digest: str, as_json: bool) -> None:
+    """End what a certificate says for SYSTEM; its offices may still sign with it.
+
+    \b
+    Examples:
+      axis system certificate release vpubnd-h49 9c41e2
+      axis system certificate release vpubnd-h49 9c41e2 --json
+    """
+    from axis.services.systems.credentials import release_client_certificate
+
+    sha256, changed = release_client_certificate(session.engine, system_id, digest, instant_now())
+    if as_json:
+        show_object({"sha256": sha256, "system_id": system_id, "changed": changed})
+    else:
+        say(
+            "{sha256}: {how}",
+            sha256=sha256.hex()[:12],
+            how=translate("released") if changed else translate("was not bound"),
+        )

@@ -1,0 +1,133 @@
+"""``axis system secret new|list|revoke``: manage the secrets that systems sign headers with."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import click
+
+from axis.commands.office.directory import by_option
+from axis.commands.support.language import translate
+from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
+from axis.commands.support.selection import SECRET, known_system
+from axis.commands.support.session import Session
+from axis.commands.system.credentials import instant_now, note_option, rotate_option, term_row
+
+
+@click.command
+@click.argument("system_id", metavar="SYSTEM")
+@click.option(
+    "--file",
+    "source",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    hide_input=True,
+    help="A secret that the system has already; default: a new random one.",
+)
+@click.option("--days", type=click.IntRange(min=1), help="How long it counts; default: no end.")
+@rotate_option
+@note_option
+@by_option
+@json_option
+@click.pass_obj
+def new(
+    session: Session,
+    system_id: str,
+    source: Path | None,
+    days: int | None,
+    rotate: bool,
+    note: str,
+    recorded_by: str,
+    as_json: bool,
+) -> None:
+    """Make a shared secret for SYSTEM and print it; the axis keeps it encrypted.
+
+    A line end at the end of a file does not belong to the secret.
+
+    \b
+    Examples:
+      axis system secret new vpubnd-h49
+      axis system secret new vpubnd-h49 --file secret.txt --rotate --json
+    """
+    import secrets
+
+    from axis.formats.decoding import read_secret
+    from axis.services.systems.credentials import add_secret
+
+    secret = read_secret(source) if source else secrets.token_hex(32).encode()
+    record = add_secret(
+        session.engine,
+        session.settings,
+        system_id,
+        secret,
+        days=days,
+        rotate=rotate,
+        note=note,
+        by=recorded_by,
+        now=instant_now(),
+    )
+    shown = None if source else secret.decode()
+    if as_json:
+        show_object(
+            {
+                "id": record.id,
+                "system_id": system_id,
+                "secret": shown,
+                "expires_at": record.term.expires_at,
+            }
+        )
+        return
+    if shown is not None:
+        click.echo(shown)
+    say("secret {secret_id} is recorded, encrypted; it is not shown again", secret_id=record.id)
+
+
+@click.command("list")
+@click.argument("system_id", metavar="SYSTEM", required=False, callback=known_system)
+@rows_option
+@click.pass_obj
+def list_(session: Session, system_id: str | None, as_json: bool) -> None:
+    """List shared secrets and how long they count; never the secrets themselves.
+
+    \b
+    Examples:
+      axis system secret list
+      axis system secret list vpubnd-h49 --json
+    """
+    from axis.services.systems.credentials import list_secrets
+
+    rows = [
+        {
+            "id": secret.id,
+            "system_id": secret.system_id,
+            **term_row(secret.term),
+            "note": secret.note,
+            "created_by": secret.created_by,
+        }
+        for secret in list_secrets(session.engine, system_id)
+    ]
+    show_rows(rows, as_json=as_json, columns=("id", "system_id", "state", "expires_at", "note"))
+
+
+@click.command
+@click.argument("secret_id", metavar="SECRET", type=SECRET)
+@json_option
+@click.pass_obj
+def revoke(session: Session, secret_id: str, as_json: bool) -> None:
+    """End a shared secret now, by the id that ``list`` shows; the doors know within a second.
+
+    \b
+    Examples:
+      axis system secret revoke 4f1c9a20b7d3e856
+      axis system secret revoke 4f1c9a20b7d3e856 --json
+    """
+    from axis.services.systems.credentials import revoke_secret
+
+    changed = revoke_secret(session.engine, secret_id, instant_now())
+    if as_json:
+        show_object({"id": secret_id, "changed": changed})
+    else:
+        say(
+            "{secret_id}: {how}",
+            secret_id=secret_id,
+            how=translate("revoked") if changed else translate("had ended before"),
+        )

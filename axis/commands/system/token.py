@@ -1,0 +1,138 @@
+"""``axis system token new|list|revoke``: manage the bearer tokens of systems."""
+
+from __future__ import annotations
+
+import click
+
+from axis.commands.office.directory import by_option
+from axis.commands.support.language import translate
+from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
+from axis.commands.support.selection import TOKEN, known_system
+from axis.commands.support.session import Session
+from axis.commands.system.credentials import (
+    instant_now,
+    note_option,
+    rotate_option,
+    scope_option,
+    scopes_of,
+    term_row,
+)
+
+
+@click.command
+@click.argument("system_id", metavar="SYSTEM")
+@scope_option
+@click.option(
+    "--days", type=click.IntRange(min=1), help="How long it counts; default: [access] token_days."
+)
+@rotate_option
+@note_option
+@by_option
+@json_option
+@click.pass_obj
+def new(
+    session: Session,
+    system_id: str,
+    scope_words: tuple[str, ...],
+    days: int | None,
+    rotate: bool,
+    note: str,
+    recorded_by: str,
+    as_json: bool,
+) -> None:
+    """Make a token for SYSTEM and print it, once: the axis keeps only its hash.
+
+    \b
+    Examples:
+      axis system token new vpubnd-h49
+      axis system token new vpubnd-h49 --scope receive --days 90 --rotate --json
+    """
+    from axis.services.systems.credentials import issue_token
+
+    token, text = issue_token(
+        session.engine,
+        session.settings,
+        system_id,
+        scopes=scopes_of(scope_words),
+        days=days,
+        rotate=rotate,
+        note=note,
+        by=recorded_by,
+        now=instant_now(),
+    )
+    if as_json:
+        show_object(
+            {
+                "id": token.id,
+                "system_id": system_id,
+                "token": text,
+                "scopes": sorted(token.scopes),
+                "expires_at": token.term.expires_at,
+            }
+        )
+        return
+    click.echo(text)
+    say(
+        "token {id} counts until {expires_at}; it is not shown again",
+        id=token.id,
+        expires_at=token.term.expires_at,
+    )
+    if rotate:
+        say(
+            "the tokens before end in {overlap_days} days at the latest",
+            overlap_days=session.settings.access.overlap_days,
+        )
+
+
+@click.command("list")
+@click.argument("system_id", metavar="SYSTEM", required=False, callback=known_system)
+@rows_option
+@click.pass_obj
+def list_(session: Session, system_id: str | None, as_json: bool) -> None:
+    """List tokens with what they are for and how long they count; never the tokens themselves.
+
+    \b
+    Examples:
+      axis system token list
+      axis system token list vpubnd-h49 --json
+    """
+    from axis.services.systems.credentials import list_tokens
+
+    rows = [
+        {
+            "id": token.id,
+            "system_id": token.system_id,
+            "scopes": " ".join(sorted(token.scopes)),
+            **term_row(token.term),
+            "note": token.note,
+            "created_by": token.created_by,
+        }
+        for token in list_tokens(session.engine, system_id)
+    ]
+    columns = ("id", "system_id", "scopes", "state", "expires_at", "note")
+    show_rows(rows, as_json=as_json, columns=columns)
+
+
+@click.command
+@click.argument("token_id", metavar="TOKEN", type=TOKEN)
+@json_option
+@click.pass_obj
+def revoke(session: Session, token_id: str, as_json: bool) -> None:
+    """End a token now, by the id that ``list`` shows; the doors know within a second.
+
+    \b
+    Examples:
+      axis system token revoke 4f1c9a20b7d3e856
+      axis system token revoke 4f1c9a20b7d3e856 --json
+    """
+    from axis.services.systems.credentials import revoke_token
+
+    changed = revoke_token(session.engine, token_id, instant_now())
+    if as_json:
+        show_object({"id": token_id, "changed": changed})
+    else:
+        say(
+            "{token_id}: {how}",
+            token_id=token_id,
+            how=translate("revoked") if changed else translate("had ended before"),
+        )

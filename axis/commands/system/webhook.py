@@ -1,0 +1,177 @@
+"""``axis system webhook set|show|test|replay|remove``: manage systems' webhooks."""
+
+from __future__ import annotations
+
+from uuid import UUID
+
+import click
+
+from axis.commands.office.directory import by_option, instant_of
+from axis.commands.support.authorization import SECRET_URL
+from axis.commands.support.language import translate
+from axis.commands.support.output import json_option, say, show_line, show_object
+from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.selection import DELIVERY, known_system
+from axis.commands.support.session import Session
+from axis.commands.system.credentials import instant_now
+
+
+@click.command("set")
+@click.argument("system_id", metavar="SYSTEM", callback=known_system)
+@click.argument("url", type=SECRET_URL)
+@by_option
+@json_option
+@click.pass_obj
+def set_(session: Session, system_id: str, url: str, recorded_by: str, as_json: bool) -> None:
+    """Tell SYSTEM at this https address of what waits for it; the courier begins within a second.
+
+    \b
+    Examples:
+      axis system webhook set vpubnd-h49 https://eoffice.h49.example/axis
+      axis system webhook set vpubnd-h49 https://eoffice.h49.example/axis --json
+    """
+    from axis.services.systems.webhooks.endpoints import set_webhook
+    from axis.services.systems.webhooks.keys import make_courier_key, public_pem, read_courier_key
+
+    set_webhook(session.engine, system_id, url, by=recorded_by, now=instant_now())
+    path = session.settings.path(session.settings.courier.key)
+    if not path.exists():
+        make_courier_key(path)
+    public = public_pem(read_courier_key(path).public_key())
+    if as_json:
+        show_object({"system_id": system_id, "url": url, "public_key": public})
+    else:
+        say(
+            "{system_id}: {url}; give the system this key to verify notices with:",
+            system_id=system_id,
+            url=url,
+        )
+        click.echo(public, nl=False)
+
+
+@click.command
+@click.argument("system_id", metavar="SYSTEM", callback=known_system)
+@json_option
+@click.pass_obj
+def show(session: Session, system_id: str, as_json: bool) -> None:
+    """Show a webhook, the key that its notices are signed with, and how the endpoint takes them.
+
+    \b
+    Examples:
+      axis system webhook show vpubnd-h49
+      axis system webhook show vpubnd-h49 --json
+    """
+    from axis.services.systems.webhooks.endpoints import show_webhook
+    from axis.services.systems.webhooks.keys import public_pem, read_courier_key
+    from axis.services.systems.webhooks.notice import key_id_of
+
+    settings = session.settings
+    key = read_courier_key(settings.path(settings.courier.key)).public_key()
+    webhook, pushes, health = show_webhook(session.engine, system_id)
+    row = {
+        "system_id": system_id,
+        "url": webhook.url,
+        "set_at": webhook.set_at,
+        "set_by": webhook.set_by,
+        "waiting": pushes.waiting,
+        "told": pushes.told,
+        "last_told_at": pushes.last_told_at,
+        "answer": pushes.answer,
+        "failures": health.failures if health else 0,
+        "next_try_at": health.next_try_at if health else None,
+        "key_id": key_id_of(key.public_bytes_raw()),
+        "public_key": public_pem(key),
+    }
+    if as_json:
+        show_object(row)
+        return
+    for name, value in row.items():
+        show_line(f"{name}: {value if value is not None else ''}")
+
+
+@click.command
+@click.argument("system_id", metavar="SYSTEM", callback=known_system)
+@json_option
+@click.pass_obj
+def test(session: Session, system_id: str, as_json: bool) -> None:
+    """Push a notice without deliveries, signed like all others, and show what comes back.
+
+    \b
+    Examples:
+      axis system webhook test vpubnd-h49
+      axis system webhook test vpubnd-h49 --json
+    """
+    import asyncio
+
+    from axis.services.systems.webhooks.endpoints import find_webhook
+    from axis.workers.webhooks.process import push_test
+
+    webhook = find_webhook(session.engine, system_id)
+    status = asyncio.run(push_test(session.engine, session.settings, webhook))
+    if as_json:
+        show_object({"system_id": system_id, "url": webhook.url, "status": status})
+    else:
+        say("{url}: HTTP {status}", url=webhook.url, status=status)
+
+
+@click.command
+@click.argument("system_id", metavar="SYSTEM", callback=known_system)
+@click.option(
+    "--from",
+    "since",
+    cls=Renamed,
+    formerly=["--since"],
+    metavar="TIME",
+    help="Only what was routed from then on.",
+)
+@click.option("--delivery", "ids", type=DELIVERY, multiple=True, help="Only this; again for more.")
+@json_option
+@click.pass_obj
+def replay(
+    session: Session, system_id: str, since: str | None, ids: tuple[UUID, ...], as_json: bool
+) -> None:
+    """Tell SYSTEM again of everything that it has not confirmed.
+
+    \b
+    Examples:
+      axis system webhook replay vpubnd-h49
+      axis system webhook replay vpubnd-h49 --from 2026-03-02T08:00:00+07:00
+    """
+    from axis.services.systems.webhooks.endpoints import repeat_notifications
+
+    count = repeat_notifications(
+        session.engine,
+        system_id,
+        since=instant_of(since) if since else None,
+        delivery_ids=ids,
+        now=instant_now(),
+    )
+    if as_json:
+        show_object({"system_id": system_id, "deliveries": count})
+    else:
+        say("{system_id} is told again of {count} deliveries", system_id=system_id, count=count)
+
+
+@click.command
+@click.argument("system_id", metavar="SYSTEM", callback=known_system)
+@json_option
+@click.pass_obj
+def remove(session: Session, system_id: str, as_json: bool) -> None:
+    """Tell SYSTEM no more; its deliveries wait in its mailbox as ever.
+
+    \b
+    Examples:
+      axis system webhook remove vpubnd-h49
+      axis system webhook remove vpubnd-h49 --json
+    """
+    from axis.services.systems.webhooks.endpoints import remove_webhook
+
+    removed = remove_webhook(session.engine, system_id)
+    if as_json:
+        show_object({"system_id": system_id, "removed": removed})
+    else:
+        say(
+            "{system_id}: {how}",
+            system_id=system_id,
+            how=translate("removed") if removed else translate("there was no webhook"),
+        )

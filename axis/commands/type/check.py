@@ -1,0 +1,121 @@
+"""``axis type test``: list all problems of a message type, and show what it reads from payloads."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from axis.commands.support.output import instant, json_option, say, show_object
+from axis.commands.support.session import Session
+from axis.formats.bounded import read_package
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from axis.errors import Refusal
+
+_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+
+
+@click.command
+@click.argument("what", metavar="FOLDER|TYPE/VERSION")
+@click.argument("payloads", metavar="[PAYLOAD]…", nargs=-1, type=_FILE)
+@json_option
+@click.pass_context
+def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json: bool) -> None:
+    """Check a type folder, or a type that was added; and what it reads of payloads. Exit 1: no.
+
+    A payload is the root element of the type, without the frame around it. Where the type has a
+    schema in XSD 1.1, it is asked too.
+
+    \b
+    Examples:
+      axis type test xsd/dossier/1
+      axis type test dossier/1 submission.xml --json
+    """
+    from axis.commands.support.ledger_files import progress_bar
+    from axis.envelope.limits import DEFAULT
+    from axis.envelope.types.check import diagnose, read_payload
+    from axis.envelope.types.folder import files_of
+    from axis.errors import AxisError
+    from axis.services.message_types.registry import check_type, find_type
+
+    session: Session = context.obj
+    folder = Path(what)
+    if folder.is_dir():
+        name, version = folder.resolve().parent.name, folder.resolve().name
+        files: Mapping[str, bytes] = files_of(folder)
+    else:
+        added = find_type(session.engine, what)
+        name, version, files = added.rules.type, added.rules.version, added.files
+    with problems_shown(session.lang, as_json=as_json), progress_bar("type") as progress:
+        type_rules = check_type(
+            session.engine,
+            session.settings,
+            files,
+            name=name,
+            version=version,
+            progress=progress,
+        )
+    if not payloads:
+        say("{type} has no problem", type=f"{name}/{version}")
+    bad = False
+    for path in payloads:
+        try:
+            payload = read_package(path, DEFAULT.package_bytes)
+            message = read_payload(type_rules, payload)
+        except AxisError as error:
+            bad = True
+            show_problems([error.refusal], session.lang, as_json=as_json)
+            continue
+        faults = diagnose(type_rules, payload)
+        bad = bad or bool(faults)
+        show_object(
+            {
+                "file": path.name,
+                "sender": message.sender.organ_id,
+                "recipients": list(message.addresses),
+                "document_id": message.document_id,
+                "sign": message.sign,
+                "subject": message.title,
+                "step": message.step,
+                "revision": message.revision,
+                "due_at": instant(message.due_at) if message.due_at else None,
+                "stories": [f"{kind} {key}" for kind, key in sorted(message.stories)],
+                "facts": dict(message.facts),
+                "diagnosis": faults,
+            }
+        )
+    if bad:
+        context.exit(1)
+
+
+@contextmanager
+def problems_shown(lang: str, *, as_json: bool) -> Iterator[None]:
+    """Print every problem of a message type that the block refuses.
+
+    Raises:
+        TypeRefusedError: the block's own, for the exit code.
+    """
+    from axis.envelope.types.errors import TypeRefusedError
+
+    try:
+        yield
+    except TypeRefusedError as error:
+        show_problems(error.problems, lang, as_json=as_json)
+        raise
+
+
+def show_problems(problems: Sequence[Refusal], lang: str, *, as_json: bool) -> None:
+    """Print every problem: JSON Lines on stdout, or text on stderr."""
+    chosen: Any = "vi" if lang == "vi" else "en"
+    for problem in problems:
+        text = problem.text(chosen)
+        if as_json:
+            show_object({"code": problem.code, "text": text, "facts": dict(problem.facts)})
+        else:
+            say("{code}: {text}", code=problem.code, text=text)

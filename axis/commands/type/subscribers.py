@@ -1,0 +1,144 @@
+"""``axis type accept|decline|frame``: set who accepts which type, and prepare payloads to sign."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from axis.commands.support.output import json_option, say, show_object, tell
+from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.session import Session
+from axis.formats.bounded import LARGEST_PACKAGE_BYTES, read_files
+
+if TYPE_CHECKING:
+    from axis.envelope.types.compose import File
+
+_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_office = click.option("--office", metavar="CODE", help="One office.")
+_system = click.option("--system", "system_id", metavar="SYSTEM", help="All offices of a system.")
+
+
+@click.command
+@click.argument("type_id", metavar="TYPE/VERSION")
+@_office
+@_system
+@json_option
+@click.pass_obj
+def accept(
+    session: Session, type_id: str, office: str | None, system_id: str | None, as_json: bool
+) -> None:
+    """Record that an office, or all offices of a system, take messages of a version.
+
+    \b
+    Examples:
+      axis type accept dossier/1 --system cong-dvc
+      axis type accept report/1 --office G22
+    """
+    _record(session, type_id, office, system_id, takes=True, as_json=as_json)
+
+
+@click.command
+@click.argument("type_id", metavar="TYPE/VERSION")
+@_office
+@_system
+@json_option
+@click.pass_obj
+def decline(
+    session: Session, type_id: str, office: str | None, system_id: str | None, as_json: bool
+) -> None:
+    """Record that an office or a system takes messages of a version no more.
+
+    What is on its way is still delivered.
+
+    \b
+    Examples:
+      axis type decline dossier/1 --system cong-dvc
+      axis type decline report/1 --office G22
+    """
+    _record(session, type_id, office, system_id, takes=False, as_json=as_json)
+
+
+@click.command
+@click.argument("payload", type=_FILE)
+@click.option("--type", "type_id", metavar="TYPE/VERSION", required=True, help="What it is.")
+@click.option(
+    "--attachment",
+    "paths",
+    cls=Renamed,
+    formerly=["--attach"],
+    type=_FILE,
+    multiple=True,
+    help="A file to attach.",
+)
+@click.option(
+    "--output",
+    "-o",
+    "out",
+    cls=Renamed,
+    formerly=["--out"],
+    type=click.Path(path_type=Path),
+    help="Write here; default: stdout.",
+)
+def frame(payload: Path, type_id: str, paths: tuple[Path, ...], out: Path | None) -> None:
+    """Make an unsigned package of a payload; axis envelope sign signs it.
+
+    \b
+    Examples:
+      axis type frame submission.xml --type dossier/1 --output submission.edxml
+      axis type frame result.xml --type dossier/1 --attachment result.pdf --output result.edxml
+    """
+    from axis.envelope.types.compose import frame_around
+
+    name, slash, version = type_id.partition("/")
+    if not slash:
+        raise click.BadParameter(f"{type_id}: expected TYPE/VERSION, such as dossier/1")
+    content, *attached = read_files([payload, *paths], LARGEST_PACKAGE_BYTES)
+    files = [_file(path, data) for path, data in zip(paths, attached, strict=True)]
+    package = frame_around(content, name, version, files)
+    if out is None:
+        sys.stdout.buffer.write(package)
+    else:
+        out.write_bytes(package)
+
+
+def _file(path: Path, data: bytes) -> File:
+    import mimetypes
+
+    from axis.envelope.types.compose import File
+
+    kind = mimetypes.guess_type(path.name)[0] or "application/octet-stream"
+    return File(content_id=path.stem, name=path.name, content_type=kind, data=data)
+
+
+def _record(
+    session: Session,
+    type_id: str,
+    office: str | None,
+    system_id: str | None,
+    *,
+    takes: bool,
+    as_json: bool,
+) -> None:
+    from datetime import UTC, datetime
+
+    from axis.services.message_types.subscribers import declare_for
+
+    codes = {"office": office, "system": system_id}
+    given = [(kind, code) for kind, code in codes.items() if code is not None]
+    if len(given) != 1:
+        raise click.UsageError("give either --office or --system")
+    [(kind, who)] = given
+    version, changed = declare_for(
+        session.engine, type_id, kind, who, takes=takes, now=datetime.now(UTC)
+    )
+    if as_json:
+        show_object({"type": version, kind: who, "takes": takes, "changed": changed})
+    elif takes:
+        tell("{who} takes {type} now", who=who, type=version)
+    elif changed:
+        tell("{who} takes {type} no more", who=who, type=version)
+    else:
+        say("{who} did not take {type}", who=who, type=version)

@@ -1,0 +1,157 @@
+"""Validate payloads against the XSD of their type, compiled once per thread on first use.
+
+Nothing outside the type's folder is ever opened: a schema can include only files of this folder.
+"""
+
+from __future__ import annotations
+
+import re
+import threading
+from collections.abc import Mapping
+from typing import Any, Final
+
+from lxml import etree
+
+from axis.envelope.errors import EnvelopeError
+from axis.envelope.quoting import shown
+from axis.envelope.tree import local_name, path_of, place_of
+from axis.errors import Place
+
+_BASE: Final = "type:///"
+_LISTED: Final = re.compile(r"\( (.*) \)")  # the expected element names in libxml2's message
+_BRACED: Final = re.compile(r"\{[^{}]*\}")
+_QUOTED: Final = re.compile(r"'((?:[^'\\]|\\.)*)'")
+_SET: Final = re.compile(r"set \{(.*)\}")
+
+_CODES: Final[Mapping[str, str]] = {
+    "SCHEMAV_ELEMENT_CONTENT": "schema.unexpected-element",
+    "SCHEMAV_CVC_PATTERN_VALID": "schema.invalid-value",
+    "SCHEMAV_CVC_ENUMERATION_VALID": "schema.invalid-value",
+    "SCHEMAV_CVC_DATATYPE_VALID_1_2_1": "schema.invalid-value",
+    "SCHEMAV_CVC_MININCLUSIVE_VALID": "schema.invalid-value",
+    "SCHEMAV_CVC_MAXINCLUSIVE_VALID": "schema.invalid-value",
+    "SCHEMAV_CVC_MAXLENGTH_VALID": "schema.too-long",
+    "SCHEMAV_CVC_MINLENGTH_VALID": "schema.empty-value",
+    "SCHEMAV_CVC_COMPLEX_TYPE_2_3": "schema.unexpected-text",
+    "SCHEMAV_CVC_COMPLEX_TYPE_2_1": "schema.unexpected-text",
+    "SCHEMAV_CVC_COMPLEX_TYPE_3_2_1": "schema.unexpected-attribute",
+    "SCHEMAV_CVC_COMPLEX_TYPE_3_2_2": "schema.unexpected-attribute",
+    "SCHEMAV_CVC_TYPE_3_1_1": "schema.unexpected-attribute",
+    "SCHEMAV_CVC_TYPE_3_1_2": "schema.unexpected-element",
+}
+
+
+class Gate:
+    """The schema of one version of a type."""
+
+    def __init__(self, files: Mapping[str, bytes], schema: str, *, rule: str) -> None:
+        self._files = files
+        self._schema = schema
+        self._rule = rule
+        self._compiled = threading.local()
+
+    def compile(self) -> etree.XMLSchema:
+        """Return the compiled schema of the current thread.
+
+        Raises:
+            lxml.etree.LxmlError: the schema does not compile.
+        """
+        schema: etree.XMLSchema | None = getattr(self._compiled, "schema", None)
+        if schema is None:
+            parser = etree.XMLParser(no_network=True, load_dtd=False, resolve_entities=False)
+            parser.resolvers.add(_FolderResolver(self._files))
+            tree = etree.fromstring(
+                self._files[self._schema], parser, base_url=_BASE + self._schema
+            )
+            schema = self._compiled.schema = etree.XMLSchema(tree)
+        return schema
+
+    def validate(self, payload: etree._Element) -> None:
+        """Validate the root element of a payload against the schema.
+
+        Raises:
+            EnvelopeError: the first fault, with its place in the package.
+        """
+        schema = self.compile()
+        if not schema.validate(payload):
+            log: Any = schema.error_log
+            for entry in log:
+                raise self._refusal(payload, entry)
+            raise EnvelopeError(
+                "schema.violation",
+                place=place_of(payload),
+                rule=self._rule,
+                expected="–",
+                got="libxml2",
+            )
+
+    def _refusal(self, payload: etree._Element, entry: Any) -> EnvelopeError:
+        node = _node(payload, entry)
+        message = str(entry.message)
+        name = str(entry.type_name)
+        code = _CODES.get(name, "schema.violation")
+        quoted = list(_QUOTED.findall(message))
+        listed = _LISTED.search(message)
+        expected = _plain(listed[1]).replace(" | ", ", ") if listed else "–"
+        got = local_name(node)
+        if name == "SCHEMAV_ELEMENT_CONTENT" and "Missing child" in message:
+            code = "schema.missing-element"
+            got = ", ".join(dict.fromkeys(local_name(child) for child in node)) or "–"
+        elif code == "schema.unexpected-attribute":
+            got = _plain(quoted[1]) if len(quoted) > 1 else "–"
+        elif not listed and code in {
+            "schema.invalid-value",
+            "schema.too-long",
+            "schema.empty-value",
+        }:
+            among = _SET.search(message)
+            pattern = quoted[-1] if len(quoted) > 1 else "–"
+            expected = among[1].replace("'", "").replace(", ", " | ") if among else _plain(pattern)
+            text = (node.text or "").strip()
+            got = str(len(text)) if code == "schema.too-long" else shown(text) or "–"
+        elif code == "schema.violation":
+            got = name
+        return EnvelopeError(
+            code,
+            place=Place(xpath=place_of(node).xpath, line=int(entry.line) or None),
+            rule=f"{self._rule} {'/'.join(path_of(node)[4:])}",
+            expected=expected,
+            got=got,
+        )
+
+
+class _FolderResolver(etree.Resolver):
+    """Resolve includes to files of the folder; every other reference fails."""
+
+    def __init__(self, files: Mapping[str, bytes]) -> None:
+        super().__init__()
+        self._files = files
+
+    def resolve(  # type: ignore[override]  # the stubs lack the context
+        self, system_url: str | None, public_id: str | None, context: Any
+    ) -> Any:
+        """Return the file of the folder, or an empty document that cannot be parsed."""
+        url = system_url or ""
+        name = url.removeprefix(_BASE)
+        data = self._files.get(name) if url.startswith(_BASE) else None
+        if data is None:
+            raise OSError(f"{url} is not in the folder")
+        return self.resolve_string(data, context, base_url=url)
+
+
+def _node(payload: etree._Element, entry: Any) -> etree._Element:
+    """Find the element of a libxml2 error; its path is relative to the payload's root."""
+    node = payload
+    for step in str(entry.path or "").split("/")[2:]:
+        name, _, position = step.partition("[")
+        wanted = name.rpartition(":")[2]
+        like = [child for child in node.iterchildren("*") if wanted in ("*", local_name(child))]
+        index = int(position.rstrip("]") or 1) - 1
+        if index >= len(like):
+            break
+        node = like[index]
+    return node
+
+
+def _plain(text: str) -> str:
+    return _BRACED.sub("", text)

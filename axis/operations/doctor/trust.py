@@ -1,0 +1,299 @@
+"""Checks of certificates, tokens, revocation lists, and the ledger's notary and witnesses."""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from datetime import UTC, datetime, timedelta
+from functools import lru_cache
+from itertools import islice, zip_longest
+from operator import itemgetter
+from pathlib import Path
+from typing import Final
+
+import sqlalchemy as sa
+from cryptography import x509
+from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.x509.ocsp import OCSPCertStatus
+
+from axis.directory.values import SystemState
+from axis.errors import AxisError
+from axis.operations.doctor.values import CheckContext, Findings
+from axis.services.certificates.registry import PathChecker
+from axis.services.certificates.trust_source import TrustSource
+from axis.services.ledger.cosigning import parse_witness
+from axis.services.ledger.witness_monitor import demand_cosigned
+from axis.store.access import list_tokens
+from axis.store.checkpoints import cosigned_size, first_checkpoint_above
+from axis.store.checks import unsigned
+from axis.store.engine import transaction
+from axis.store.ledger import latest_log
+from axis.store.lock import is_held
+from axis.store.revocation import list_answered
+from axis.store.systems import system_states
+from axis.store.trust import list_certificates
+from axis.trust.certificates import holder_of, issuer_of, read_all, subject_of
+from axis.trust.file_problems import find_file_problems
+from axis.trust.material import TrustFolder
+from axis.trust.registry import CertificateState, RegisteredCertificate
+
+_DAY: Final = timedelta(days=1)
+#: The most certificates to report singly; ``axis cert expiring`` lists all.
+_MOST: Final = 50
+_PATHS_SHARE: Final = 0.3  #: the share of the doctor's time in which paths are validated
+
+
+def certificates(context: CheckContext, findings: Findings) -> None:
+    """No certificate of an office, authority, gateway or seal expires soon without a successor."""
+    now, days = context.now(), sorted(context.settings.doctor.certificate_days)
+    horizon = now + max(days, default=0) * _DAY
+    with transaction(context.engine) as connection:
+        known = [
+            certificate
+            for certificate in list_certificates(connection)
+            if _counts(certificate, now)
+        ]
+    findings.note(registered=len(known))
+    lasting = {
+        binding.office_id
+        for certificate in known
+        if certificate.not_after > horizon
+        for binding in certificate.bindings
+        if binding.valid_to is None or binding.valid_to > horizon
+    }
+    ends = [
+        (certificate.subject, f"sha256:{certificate.sha256.hex()[:12]}", certificate.not_after)
+        for certificate in known
+        if any(b.holds(now) and b.office_id not in lasting for b in certificate.bindings)
+    ]
+    for subject, name, end in [*ends, *_of_files(context)]:
+        if end > horizon or len(findings.troubles) >= _MOST:
+            continue
+        left = (end - now) // _DAY
+        stage = _stage(days, left)
+        code = "doctor.certificate-urgent" if stage == min(days) else "doctor.certificate-ends"
+        mark = f"{name} {stage} d"
+        holder = holder_of(subject)
+        findings.add(AxisError(code, subject=holder, name=name, days=left, mark=mark))
+
+
+def tokens(context: CheckContext, findings: Findings) -> None:
+    """No system's last token expires soon; those that somebody revoked are meant to end."""
+    now, days = context.now(), sorted(context.settings.doctor.certificate_days)
+    horizon = max(days, default=0) * _DAY
+    last: dict[str, tuple[datetime, str]] = {}
+    with transaction(context.engine) as connection:
+        for token in list_tokens(connection):
+            if token.term.revoked_at is None:
+                end = token.term.expires_at or datetime.max.replace(tzinfo=UTC)
+                last[token.system_id] = max(
+                    last.get(token.system_id, (end, token.id)), (end, token.id)
+                )
+        states = system_states(connection)
+    findings.note(systems=len(last))
+    for system_id, (end, token_id) in sorted(last.items(), key=itemgetter(1)):
+        is_soon = now - horizon < end < now + horizon
+        if (
+            is_soon
+            and states.get(system_id) == SystemState.ACTIVE
+            and len(findings.troubles) < _MOST
+        ):
+            left = (end - now) // _DAY
+            mark = f"{token_id} {_stage(days, left)} d"
+            at = end.isoformat(timespec="minutes")
+            findings.add(
+                AxisError("doctor.token-ends", system_id=system_id, name=token_id, at=at, mark=mark)
+            )
+
+
+def _stage(days: list[int], left: int) -> int:
+    """Return the last of the days before an end that has passed; each is told once."""
+    return min((limit for limit in days if left <= limit), default=max(days))
+
+
+def _counts(certificate: RegisteredCertificate, now: datetime) -> bool:
+    bound = any(binding.holds(now) for binding in certificate.bindings)
+    return bound and certificate.state(now) in (CertificateState.ACTIVE, CertificateState.EXPIRED)
+
+
+def _of_files(context: CheckContext) -> list[tuple[str, str, datetime]]:
+    settings = context.settings
+    material = _source(context).folder.load().material
+    certificates = [
+        (subject_of(certificate), _named(certificate), certificate.not_valid_after_utc)
+        for certificate in (*material.anchors, *material.intermediates)
+    ]
+    for name, key in (
+        (settings.gateway.tls_certificate, "[gateway] tls_certificate"),
+        (settings.evidence.certificate, "[evidence] certificate"),
+    ):
+        path = settings.path(name)
+        if name and path.is_file():
+            chain = read_all(path.read_bytes(), source=str(path))
+            certificates += [
+                (subject_of(certificate), key, certificate.not_valid_after_utc)
+                for certificate in chain[:1]
+            ]
+    return certificates
+
+
+def _named(certificate: x509.Certificate) -> str:
+    return f"sha256:{certificate.fingerprint(SHA256()).hex()[:12]}"
+
+
+@lru_cache(maxsize=1)
+def _open_source(engine: sa.Engine, folders: tuple[Path, Path, Path]) -> TrustSource:
+    """Return the same source in every round of the alerts, so that valid paths stay cached."""
+    return TrustSource(engine, TrustFolder(*folders))
+
+
+def _source(context: CheckContext) -> TrustSource:
+    path, trust = context.settings.path, context.settings.trust
+    folders = path(trust.anchors), path(trust.intermediates), path(trust.crls)
+    return _open_source(context.engine, folders)
+
+
+def check_trust_files(context: CheckContext, findings: Findings) -> None:
+    """Every file in the trust folders can be used."""
+    loaded = _source(context).folder.load()
+    findings.note(
+        anchors=len(loaded.material.anchors), intermediates=len(loaded.material.intermediates)
+    )
+    for problem in find_file_problems(loaded, now=context.now()):
+        findings.add(problem)
+
+
+def check_paths(context: CheckContext, findings: Findings) -> None:
+    """Every certificate that signs for an office has a valid path, including revocation.
+
+    Certificates with the same issuer and cause are one finding. If the time does not suffice for
+    all, each issuer is still covered, because the issuers take turns.
+    """
+    now = context.now()
+    deadline = time.monotonic() + context.settings.doctor.answer_s * _PATHS_SHARE
+    by_issuer: dict[str, list[RegisteredCertificate]] = defaultdict(list)
+    with transaction(context.engine) as connection:
+        for certificate in list_certificates(connection):
+            if _counts(certificate, now) and certificate.state(now) is CertificateState.ACTIVE:
+                by_issuer[certificate.issuer].append(certificate)
+    checker = PathChecker(_source(context), now=now)
+    failed: dict[tuple[str, str], list[tuple[RegisteredCertificate, AxisError]]] = defaultdict(list)
+    checked = weak = 0
+    for turn in zip_longest(*by_issuer.values()):
+        for certificate in filter(None, turn):
+            status = checker.check_path(certificate.der)
+            checked, weak = checked + 1, weak + status.weak
+            if status.error is not None:
+                cause = str(status.error.facts.get("problem") or status.error.code)
+                failed[certificate.issuer, cause].append((certificate, status.error))
+        if time.monotonic() > deadline:
+            break
+    total = sum(map(len, by_issuer.values()))
+    findings.note(checked=checked, weak=weak)
+    for (issuer, cause), group in islice(failed.items(), _MOST):
+        first, error = group[0]
+        findings.add(
+            AxisError(
+                "doctor.path-invalid",
+                count=len(group),
+                name=f"sha256:{first.sha256.hex()[:12]}",
+                mark=f"{cause} {holder_of(issuer)}",
+                **error.describe_cause(),
+            )
+        )
+    if checked < total:
+        findings.add(AxisError("doctor.paths-unchecked", checked=checked, total=total))
+
+
+def lists(context: CheckContext, findings: Findings) -> None:
+    """There is a current revocation list, or OCSP answers, for every authority in use."""
+    now = context.now()
+    soon = now + timedelta(hours=context.settings.doctor.list_hours)
+    material = _source(context).current(skip_unreadable=True)
+    newest: dict[str, datetime] = {}
+    for crl in material.crls:
+        if crl.next_update_utc is not None:
+            issuer = issuer_of(crl)
+            newest[issuer] = max(newest.get(issuer, crl.next_update_utc), crl.next_update_utc)
+    answered = {
+        answer.single.serial_number
+        for answer in material.answers
+        if answer.single.certificate_status is not OCSPCertStatus.UNKNOWN
+        and (answer.single.next_update_utc or now) >= now
+    }
+    with transaction(context.engine) as connection:
+        known = [
+            certificate
+            for certificate in list_certificates(connection)
+            if _counts(certificate, now)
+        ]
+        stored = list_answered(connection, at=now)
+    asked: dict[str, set[int]] = defaultdict(set)
+    for registered in known:
+        serial = int(registered.serial, 16)
+        # Responders are not asked about expired certificates, which another check reports.
+        if registered.sha256 in stored or registered.not_after < now:
+            answered.add(serial)
+        asked[registered.issuer].add(serial)
+    answers = len(material.answers) + len(stored)
+    findings.note(lists=len(material.crls), answers=answers, issuers=len(asked))
+    for issuer, serials in asked.items():
+        if serials <= answered:
+            continue  # OCSP covers each of its certificates
+        if issuer not in newest:
+            findings.add(AxisError("doctor.list-absent", issuer=issuer))
+    for issuer, until in newest.items():
+        if until > soon or (issuer in asked and asked[issuer] <= answered):
+            continue
+        code = "doctor.list-ended" if until < now else "doctor.list-stale"
+        shown = until.isoformat(timespec="minutes")
+        findings.add(AxisError(code, kind="CRL", issuer=issuer, until=shown))
+
+
+def notary(context: CheckContext, findings: Findings) -> None:
+    """The notary runs, and signs new ledger entries in time."""
+    with transaction(context.engine) as connection:
+        behind = unsigned(connection)
+    findings.note(
+        unsigned=behind.entries,
+        signed_at=behind.signed_at.isoformat(timespec="seconds") if behind.signed_at else None,
+    )
+    if not is_held(context.engine, "notary"):
+        findings.add(AxisError("doctor.process-away", process="notary"))
+    if behind.oldest is not None:
+        waited = (context.now() - behind.oldest).total_seconds()
+        if waited > context.settings.doctor.notary_s:
+            findings.add(
+                AxisError("doctor.notary-behind", count=behind.entries, seconds=int(waited))
+            )
+
+
+def witnesses(context: CheckContext, findings: Findings) -> None:
+    """Witnesses cosign the ledger in time, and there is no evidence of a split view."""
+    settings = context.settings.notary
+    for path in sorted(_evidence(Path(context.settings.home))):
+        findings.add(AxisError("doctor.split-view", path=str(path)))
+    findings.note(witnesses=len(settings.witnesses), quorum=settings.witness_quorum)
+    with transaction(context.engine) as connection:
+        log = latest_log(connection)
+    if log is None:
+        return
+    for text in settings.witnesses:
+        name = parse_witness(text).key.name
+        with transaction(context.engine) as connection:
+            size = cosigned_size(connection, log, name) or 0
+            oldest = first_checkpoint_above(connection, log, size)
+        late = (context.now() - oldest.signed_at).total_seconds() if oldest else 0
+        findings.note(**{name: size})
+        if late > settings.witness_within_s:
+            findings.add(AxisError("doctor.witness-late", witness=name, seconds=int(late)))
+    try:
+        demand_cosigned(context.engine, context.settings, log=log, now=context.now())
+    except AxisError as error:
+        findings.add(error)
+
+
+def _evidence(home: Path) -> list[Path]:
+    """Return the files of evidence that a monitor wrote, in ``home`` or a folder in it."""
+    names = ("*.split.json", "*.rolled-back")
+    return [path for name in names for below in ("", "*/") for path in home.glob(below + name)]

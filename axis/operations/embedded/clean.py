@@ -1,0 +1,21 @@
+"""Stops all private servers below a folder: ``python -m axis.operations.embedded.clean var``."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+
+from axis.operations.embedded.lease import Lease
+
+
+def end_servers(folder: Path) -> int:
+    """Stop all private servers below ``folder`` and return their number."""
+    candidates = [Lease.join(lock.parent) for lock in folder.rglob("keeper.lock")]
+    leases = [lease for lease in candidates if lease is not None]
+    for lease in leases:
+        lease.stop()
+    return len(leases)
+
+
+if __name__ == "__main__":
+    end_servers(Path(sys.argv[1]))

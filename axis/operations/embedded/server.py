@@ -1,0 +1,192 @@
+"""The common base of the private servers: start, stop, join and remove."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import time
+from abc import ABC, abstractmethod
+from pathlib import Path
+from types import TracebackType
+from typing import Any, ClassVar, Self
+
+from axis.errors import AxisError
+from axis.operations.embedded.lease import Lease, is_kept, wait_until_gone
+
+_STATE = "server.json"
+_ATTEMPTS = 3
+
+
+class PrivateServer(ABC):
+    """A server on loopback with its own folder; it ends with the last process that holds it.
+
+    As a context manager it starts on entry and stops on exit. The data stay in the folder and are
+    used again at the next start; ports may differ between starts.
+
+    Args:
+        folder: created if missing; at most one server runs in it.
+        disposable: the data are not needed after the last holder has ended: the server is then
+            killed (SIGKILL) and the folder deleted.
+    """
+
+    name: ClassVar[str]
+    start_timeout_s: ClassVar[float] = 300.0  #: a busy machine needs minutes
+
+    def __init__(self, folder: Path, *, disposable: bool = False) -> None:
+        self.folder = folder.absolute()
+        self.disposable = disposable
+        self._lease: Lease | None = None
+        self._logged: dict[Path, int] = {}  # sizes of the log files at the last start
+        self._state: dict[str, Any] = {}
+
+    def __enter__(self) -> Self:
+        self.start()
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        if self.disposable:
+            self.remove()
+        else:
+            self.stop()
+
+    @property
+    @abstractmethod
+    def url(self) -> str:
+        """The URL of the server, with the administrator's name and password."""
+
+    @property
+    @abstractmethod
+    def log(self) -> Path:
+        """The log file of the server."""
+
+    @abstractmethod
+    def _launch(self) -> Lease:
+        """Choose ports (in ``self._state``), write the configuration and start a keeper."""
+
+    @abstractmethod
+    def _is_ready(self) -> bool:
+        """Return whether the server answers requests."""
+
+    @property
+    def is_running(self) -> bool:
+        """Return whether this process holds the server and it runs."""
+        return self._lease is not None and self._lease.is_kept()
+
+    def start(self) -> None:
+        """Start the server and wait until it answers.
+
+        Raises:
+            NoRabbitMQError: RabbitMQ is not installed.
+            NoPostgreSQLError: PostgreSQL is not installed.
+            AxisError: ``sandbox.in-use``: another process runs a server in the folder.
+            AxisError: ``sandbox.not-started``: it ended during its start, or was not ready in time.
+        """
+        self.folder.mkdir(parents=True, exist_ok=True)
+        self._state = self._read_state()
+        for attempt in range(1, _ATTEMPTS + 1):
+            self._logged = {path: path.stat().st_size for path in self._logs() if path.exists()}
+            self._lease = self._launch()
+            try:
+                reason = self._wait_until_ready()
+                if reason is None:
+                    self._write_state()
+                    return
+            except BaseException:
+                self.kill()
+                raise
+            tail = self.log_tail()
+            self.kill()
+            lost_port = "eaddrinuse" in tail or "Address already in use" in tail
+            if not lost_port or attempt == _ATTEMPTS:
+                raise AxisError(
+                    "sandbox.not-started",
+                    server=self.name,
+                    folder=str(self.folder),
+                    reason=reason,
+                    log=tail,
+                )
+
+    def join(self) -> bool:
+        """Join the server that another process runs in the folder; False if there is none."""
+        lease = Lease.join(self.folder)
+        if lease is None:
+            return False
+        self._lease, self._state = lease, self._read_state()
+        return True
+
+    def stop(self) -> None:
+        """Shut the server down in an orderly way and wait until it has ended; the data stay."""
+        lease, self._lease = self._lease, None
+        if lease is not None:
+            lease.stop()
+
+    def kill(self) -> None:
+        """Kill all processes of the server (SIGKILL), as in a power failure; the data stay."""
+        lease, self._lease = self._lease, None
+        if lease is not None:
+            lease.kill()
+
+    def restart(self) -> None:
+        """Stop the server and start it on the same data; ports may change."""
+        self.stop()
+        self.start()
+
+    def leave(self) -> None:
+        """Release the server; it keeps running while other processes hold it."""
+        lease, self._lease = self._lease, None
+        if lease is not None:
+            lease.leave()
+
+    def remove(self) -> None:
+        """Kill the server and delete the folder with all data.
+
+        Raises:
+            TimeoutError: another process still holds the server.
+        """
+        self.kill()
+        if is_kept(self.folder):
+            wait_until_gone(self.folder)
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+    def log_tail(self, lines: int = 60) -> str:
+        """Return the last ``lines`` lines that the server has logged since its last start."""
+        text = ""
+        for path in self._logs():
+            if path.exists():
+                with path.open(encoding="utf-8", errors="replace") as log:
+                    log.seek(self._logged.get(path, 0))
+                    text += log.read()
+        return "\n".join([line for line in text.splitlines() if line.strip()][-lines:])
+
+    def _logs(self) -> list[Path]:
+        return [self.folder / "output.log", *({self.log} - {self.folder / "output.log"})]
+
+    def _wait_until_ready(self) -> str | None:
+        """Wait for the server; return None when it is ready, else the reason why it is not."""
+        deadline = time.monotonic() + self.start_timeout_s
+        while time.monotonic() < deadline:
+            if not self.is_running:
+                return "it ended while it was starting"
+            if self._is_ready():
+                return None
+            time.sleep(0.05)
+        return f"it was not ready after {self.start_timeout_s:.0f} s"
+
+    def _demand_running(self) -> None:
+        if not self.is_running:
+            raise AxisError("sandbox.stopped", server=self.name, folder=str(self.folder))
+
+    def _read_state(self) -> dict[str, Any]:
+        path = self.folder / _STATE
+        state: dict[str, Any] = json.loads(path.read_text()) if path.exists() else {}
+        return state
+
+    def _write_state(self) -> None:
+        path = self.folder / _STATE
+        path.touch(mode=0o600)
+        path.write_text(json.dumps(self._state))

@@ -1,0 +1,1 @@
+"""Accounts of administrators and console users: roles, sign-in, approvals and the access log."""

@@ -1,0 +1,123 @@
+"""Tell what the axis holds about one person, why, and how long, for a request of that person."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Final
+
+import sqlalchemy as sa
+
+from axis.errors import Lang
+from axis.ledger.entry import Sealer
+from axis.services.accounts.access_log import has_searched
+from axis.settings import RetentionSettings
+from axis.store import personal_data as counts
+from axis.store.access_log import list_readings
+from axis.store.engine import transaction
+from axis.store.search import count_with_words, words_of
+
+#: How a call of the command is recorded.
+ACTION: Final = "admin personal-data"
+#: English and Vietnamese.
+Pair = tuple[str, str]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Holding:
+    """One kind of data about a person."""
+
+    what: str
+    records: int
+    why: str  #: what it is kept for
+    kept: str  #: for how long
+
+
+_FOR_EVER: Final = ("no end is set", "không đặt thời hạn")
+_ACCOUNTABLE: Final = (
+    "to show later who changed what; the ledger commits to it",
+    "để sau này chứng minh ai đã thay đổi gì; sổ cái có cam kết về dữ liệu này",
+)
+
+#: Kind of data → what it is, and what it is kept for.
+KINDS: Final[Mapping[str, tuple[Pair, Pair]]] = {
+    "subjects": (
+        ("documents whose subject has all words of the name",
+         "văn bản có trích yếu chứa đủ các từ của họ tên"),
+        ("to deliver, find and prove official documents",
+         "để chuyển, tra cứu và chứng minh việc gửi nhận văn bản"),
+    ),
+    "certificates": (
+        ("certificates in this name", "chứng thư số mang họ tên này"),
+        ("to verify signatures, also old ones", "để kiểm tra chữ ký, kể cả chữ ký cũ"),
+    ),
+    "searches": (
+        ("searches for this name, as keyed digests of the words",
+         "lượt tìm kiếm họ tên này, lưu dưới dạng mã băm có khóa"),
+        ("to show who looked for what", "để biết ai đã tìm gì"),
+    ),
+    "contacts": (
+        ("contact of an office, and reminders sent to it",
+         "địa chỉ liên hệ của cơ quan và các lần nhắc việc đã gửi"),
+        ("to tell the office of late documents", "để báo cho cơ quan về văn bản chậm"),
+    ),
+    "account": (
+        ("roles, console account and its sessions",
+         "vai trò, tài khoản bảng điều khiển và các phiên đăng nhập"),
+        ("to control who may do what", "để kiểm soát ai được làm gì"),
+    ),
+    "acts": (("what the account changed or decided", "việc tài khoản đã làm"), _ACCOUNTABLE),
+    "readings": (
+        ("documents and searches that the account looked at",
+         "văn bản và kết quả tìm kiếm mà tài khoản đã xem"),
+        ("to show who looked at a document", "để biết ai đã xem văn bản"),
+    ),
+}  # fmt: skip
+
+
+def personal_data(
+    engine: sa.Engine,
+    sealer: Sealer,
+    retention: RetentionSettings,
+    *,
+    name: str,
+    account: str | None,
+    email: str | None,
+    lang: Lang,
+) -> list[Holding]:
+    """Return what the records hold about a person, by name and, if given, account and address.
+
+    The contents of documents are not read: they belong to the offices that wrote them.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    words = words_of(name)
+    found: dict[str, int] = {}
+    with transaction(engine) as connection:
+        if words:
+            found["subjects"] = count_with_words(connection, words)
+            found["certificates"] = counts.count_certificates(connection, words)
+            found["searches"] = sum(
+                has_searched(sealer, record, words)
+                for record in list_readings(connection, only_searches=True)
+                if record.action != ACTION  # the question itself
+            )
+        if email:
+            found["contacts"] = counts.count_contacts(connection, email)
+        if account:
+            found["account"] = counts.count_account(connection, account)
+            found["acts"] = counts.count_acts(connection, account)
+            found["readings"] = counts.count_looks(connection, account)
+    which = lang == "vi"
+    days = retention.readings_days
+    limited = (f"{days} days", f"{days} ngày") if days else _FOR_EVER
+    return [
+        Holding(
+            what=KINDS[kind][0][which],
+            records=records,
+            why=KINDS[kind][1][which],
+            kept=(limited if kind in ("searches", "readings") else _FOR_EVER)[which],
+        )
+        for kind, records in found.items()
+    ]

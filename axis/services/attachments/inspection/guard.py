@@ -1,0 +1,97 @@
+"""Decide for each admitted package whether its attachments may be delivered."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from functools import partial
+from typing import IO
+
+from axis.delivery.admission.admit import Admission, Part
+from axis.delivery.quarantine import QuarantinePolicy
+from axis.envelope.executables import HEAD_BYTES
+from axis.envelope.screening import AttachmentScreener, ScreenedAttachment
+from axis.envelope.values import Attachment
+from axis.errors import AxisError
+from axis.services.attachments.inspection.clamd import ClamdScanner
+from axis.services.attachments.inspection.contents import AttachmentContents
+from axis.services.attachments.inspection.signatures import SignatureChecker
+
+
+class AttachmentGuard:
+    """Completes the screening of attachments with the steps that need the store or a scanner."""
+
+    def __init__(self, checker: SignatureChecker) -> None:
+        self._checker = checker
+        self._bodies = checker.bodies
+        self._settings = settings = checker.settings.attachments
+        self._scanner = None
+        if settings.clamd:
+            self._scanner = ClamdScanner(settings.clamd, timeout_s=settings.clamd_timeout_s)
+
+    def choose_policy(self, blocked: frozenset[bytes], *, is_upgraded: bool) -> QuarantinePolicy:
+        """Return the policy of the settings, with the files that are blocked now."""
+        quarantines = self._settings.quarantines_executables(is_upgraded=is_upgraded)
+        return QuarantinePolicy(quarantines_executables=quarantines, blocked=blocked)
+
+    def inspect(
+        self, admission: Admission, body: bytes, system_id: str, policy: QuarantinePolicy
+    ) -> Admission:
+        """Return an admission with all its attachments screened.
+
+        Raises:
+            AxisError: ``attachment.signature-rejected``: the settings refuse one of its PDF files.
+            AxisError: with fault OUTAGE, if the scanner or the body store is unavailable.
+        """
+        if not self._needs_inspection(admission, policy):
+            return admission
+        detached = {part.content_id for part in admission.parts}
+        contents = AttachmentContents(self._bodies, lambda: body, detached)
+        attachments = []
+        for screened in (*admission.attachments, *map(self._screen_detached, admission.parts)):
+            read = partial(contents.stream, screened.content_id, screened.sha256)
+            if screened.is_pdf and self._settings.reject:
+                self._enforce_signatures(screened, read, system_id)
+            scanned = self._scanner.scan(read()) if self._scanner is not None else None
+            attachments.append(policy.apply(screened, scanned))
+        screened_all = tuple(attachments)
+        if screened_all == admission.attachments:
+            return admission
+        return replace(admission, attachments=screened_all)
+
+    def _needs_inspection(self, admission: Admission, policy: QuarantinePolicy) -> bool:
+        """Return False for the usual package, to which nothing can be added here."""
+        if admission.parts or self._scanner is not None or self._settings.reject:
+            return True
+        return any(policy.apply(item) is not item for item in admission.attachments)
+
+    def _screen_detached(self, part: Part) -> ScreenedAttachment:
+        head = b""
+        for piece in self._bodies.stream(part.sha256):
+            head += piece[: HEAD_BYTES - len(head)]
+            if len(head) == HEAD_BYTES:
+                break
+        attachment = Attachment(
+            content_id=part.content_id, sha256=part.sha256, size_bytes=part.size_bytes
+        )
+        return AttachmentScreener().screen(attachment, part.name, head, partial(self._open, part))
+
+    @contextmanager
+    def _open(self, part: Part) -> Iterator[IO[bytes]]:
+        with self._bodies.as_file(part.sha256) as path, path.open("rb") as file:
+            yield file
+
+    def _enforce_signatures(
+        self, screened: ScreenedAttachment, read: Callable[[], Iterator[bytes]], system_id: str
+    ) -> None:
+        if self._settings.reject_systems and system_id not in self._settings.reject_systems:
+            return
+        report = self._checker.obtain_report(screened.sha256, screened.size_bytes, read).report
+        if report.status.value in self._settings.reject:
+            raise AxisError(
+                "attachment.signature-rejected",
+                name=screened.label,
+                status=report.status.value,
+                reason=report.reason.value,
+            )

@@ -1,0 +1,151 @@
+"""Quarantine the deliveries of packages with harmful attachments, and block files by digest."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Final
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.delivery.quarantine import QUARANTINED, can_quarantine
+from axis.delivery.states import Event
+from axis.delivery.transitions import move
+from axis.delivery.values import Delivery, Package
+from axis.errors import AxisError
+from axis.ledger.entry import Sealer
+from axis.store import attachments as store
+from axis.store.deliveries import deliveries_of, lock_deliveries, save_deliveries
+from axis.store.directory import names_of
+from axis.store.engine import reading, transaction
+from axis.store.ledger import append
+from axis.store.packages import packages_by_id
+
+#: A relay may still be recording packages that it screened before a file was blocked.
+_RELAY_DELAY: Final = timedelta(minutes=10)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FileRecipient:
+    """A delivery of a package that contains a given file."""
+
+    package: Package
+    delivery: Delivery
+    office_name: str | None
+
+
+def quarantine_deliveries(
+    connection: sa.Connection,
+    delivery_ids: Collection[UUID],
+    sealer: Sealer,
+    *,
+    now: datetime,
+    who: str | None = None,
+    why: str | None = None,
+) -> set[UUID]:
+    """Park those of the deliveries whose packages are quarantined; return their ids.
+
+    Every transaction that creates or reopens deliveries calls this before it commits.
+    """
+    affected = store.filter_quarantined(connection, delivery_ids) if delivery_ids else []
+    steps = [
+        move(delivery, Event.PARK, sealer=sealer, now=now, reason=QUARANTINED, who=who, why=why)
+        for delivery in lock_deliveries(connection, affected).values()
+        if can_quarantine(delivery)
+    ]
+    append(connection, [step.entry for step in steps if step.entry is not None])
+    save_deliveries(connection, [step.delivery for step in steps])
+    return {step.delivery.id for step in steps}
+
+
+def list_recipients(engine: sa.Engine, sha256: bytes, *, now: datetime) -> list[FileRecipient]:
+    """Return all deliveries that contain a file, as an attachment or inside a ZIP file.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    with reading(engine) as connection:
+        ids = store.find_packages_with(connection, sha256) | set(
+            store.find_older_packages_with(connection, sha256)
+        )
+        packages = packages_by_id(connection, ids)
+        deliveries = deliveries_of(connection, ids)
+        names = names_of(connection, {delivery.address for delivery in deliveries}, at=now)
+    return [
+        FileRecipient(
+            package=packages[delivery.package_id],
+            delivery=delivery,
+            office_name=names.get(delivery.address),
+        )
+        for delivery in sorted(deliveries, key=lambda d: packages[d.package_id].decided_at)
+    ]
+
+
+def block_file(
+    engine: sa.Engine, sealer: Sealer, sha256: bytes, *, who: str, why: str, now: datetime
+) -> set[UUID]:
+    """Quarantine the remaining and all future deliveries of a file; return the ids of the former.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached; repeating the call is safe.
+    """
+    block = store.FileBlock(sha256=sha256, at=now, who=who, why=why)
+    with transaction(engine) as connection:
+        store.add_block(connection, block)
+        stopped = _apply_block(connection, block, sealer, now, again=True)
+    # Searching the ledger is slow, so the deliveries that are indexed have been stopped first.
+    with reading(engine) as connection:
+        older = store.find_older_packages_with(connection, sha256)
+    with transaction(engine) as connection:
+        store.index_older_packages(connection, sha256, older)
+        return stopped | _apply_block(connection, block, sealer, now)
+
+
+def unblock_file(engine: sa.Engine, sha256: bytes) -> None:
+    """Let new packages with a file pass again; quarantined deliveries still need a release.
+
+    Raises:
+        AxisError: ``attachment.not-blocked``: the file is not blocked.
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    with transaction(engine) as connection:
+        if not store.remove_block(connection, sha256):
+            raise AxisError("attachment.not-blocked", sha256=sha256.hex())
+
+
+def list_blocks(engine: sa.Engine) -> Sequence[store.FileBlock]:
+    """Return the blocked files, the oldest block first.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    with reading(engine) as connection:
+        return store.list_blocks(connection)
+
+
+def apply_recent_blocks(engine: sa.Engine, sealer: Sealer, *, now: datetime) -> None:
+    """Quarantine packages that a relay recorded at the moment when their file was blocked.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    with reading(engine) as connection:
+        recent = store.list_blocks(connection, since=now - _RELAY_DELAY)
+    for block in recent:
+        with transaction(engine) as connection:
+            _apply_block(connection, block, sealer, now)
+
+
+def _apply_block(
+    connection: sa.Connection,
+    block: store.FileBlock,
+    sealer: Sealer,
+    now: datetime,
+    *,
+    again: bool = False,
+) -> set[UUID]:
+    packages = store.mark_blocked(connection, block.sha256, again=again)
+    ids = [delivery.id for delivery in deliveries_of(connection, packages)] if packages else []
+    return quarantine_deliveries(connection, ids, sealer, now=now, who=block.who, why=block.why)

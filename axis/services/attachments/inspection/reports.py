@@ -1,0 +1,71 @@
+"""Return the reports about the attachments of packages, and about local files."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import nullcontext
+from datetime import datetime
+from pathlib import Path
+from typing import TYPE_CHECKING
+from uuid import UUID
+
+from axis.envelope.executables import HEAD_BYTES
+from axis.envelope.screening import AttachmentScreener, FindingCode
+from axis.envelope.values import Attachment
+from axis.trust.attachments import AttachmentReport
+from axis.trust.pdf.values import MAX_PDF_BYTES, PdfFacts, SignatureReason
+
+if TYPE_CHECKING:
+    import sqlalchemy as sa
+
+    from axis.services.attachments.inspection.pdf_process import PdfReaderProcess
+    from axis.trust.pdf.validation import PdfValidator
+
+
+def list_attachment_reports(
+    engine: sa.Engine, package_ids: Collection[UUID]
+) -> Mapping[UUID, Sequence[AttachmentReport]]:
+    """Return the attachments with their current results, for the packages that have some.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    from axis.store.attachments import list_attachments  # local files need no database
+    from axis.store.engine import reading
+
+    with reading(engine) as connection:
+        return list_attachments(connection, package_ids)
+
+
+def check_local_file(
+    path: Path, reader: PdfReaderProcess, validator: PdfValidator, *, now: datetime
+) -> AttachmentReport:
+    """Check the signatures of a file and screen it, as the axis does with an attachment.
+
+    Raises:
+        OSError: the file cannot be read.
+        AxisError: ``attachment.checker-unavailable``: the child process cannot be started.
+    """
+    with path.open("rb") as file:
+        head = file.read(HEAD_BYTES)
+        file.seek(0)
+        digest = hashlib.file_digest(file, "sha256").digest()
+        attachment = Attachment(content_id="", sha256=digest, size_bytes=file.tell())
+        screened = AttachmentScreener().screen(
+            attachment, path.name, head, lambda: nullcontext(file)
+        )
+        finding = screened.finding
+        if not screened.is_pdf:
+            is_unreadable = finding is not None and finding.code is FindingCode.ARCHIVE_UNREADABLE
+            reason = SignatureReason.UNREADABLE if is_unreadable else SignatureReason.NOT_PDF
+            facts = PdfFacts(reasons=(reason,))
+        elif attachment.size_bytes > MAX_PDF_BYTES:
+            facts = PdfFacts(reasons=(SignatureReason.TOO_LARGE,))
+        else:
+            file.seek(0)
+            facts = reader.read(file.read(attachment.size_bytes))
+    listed = AttachmentReport(
+        content_id="", name=str(path), sha256=digest.hex(), size_bytes=attachment.size_bytes
+    )
+    return listed.with_results(validator.validate(facts, now=now).report, finding)

@@ -1,0 +1,155 @@
+"""Stores a whole part from a stream, without holding it in memory, and finds it again."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+from collections.abc import AsyncIterable, Collection, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime
+from uuid import uuid4
+
+import sqlalchemy as sa
+
+from axis.errors import AxisError
+from axis.services.attachments.errors import PartMismatchError
+from axis.services.attachments.reservations import LEASE, Reservation, begin_upload
+from axis.settings import PartSettings
+from axis.store.bodies import Bodies, StoredBody
+from axis.store.detached_attachments import (
+    PartRecord,
+    UploadRecord,
+    forget_upload,
+    parts_brought,
+    record_part,
+)
+from axis.store.engine import transaction
+from axis.store.errors import DatabaseUnavailableError
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StoredPart:
+    """A part that is durable; packages of the system that uploaded it may refer to it."""
+
+    digest: bytes  #: SHA-256 of the exact bytes (32 bytes)
+    size_bytes: int
+
+
+async def store_part(
+    pieces: AsyncIterable[bytes],
+    *,
+    system_id: str,
+    engine: sa.Engine,
+    bodies: Bodies,
+    settings: PartSettings,
+    now: datetime,
+    size_bytes: int | None = None,
+    expected: bytes | None = None,
+    also: Collection[str] = (),
+) -> StoredPart:
+    """Store one attachment of an authenticated system. Idempotent.
+
+    Args:
+        pieces: the decoded bytes of the attachment, in pieces of any size.
+        system_id: the system that uploads it.
+        engine: the database.
+        bodies: the body store.
+        settings: limits for parts.
+        now: the current time.
+        size_bytes: the size that the sender announced, if any.
+        expected: the SHA-256 that the sender announced, if any.
+        also: ``sha384`` or ``sha512``, if the envelope will refer to the part by that digest.
+
+    Raises:
+        AxisError: ``part.too-large``: it is over the size limit; the rest of it was not read.
+        PartMismatchError: it has another digest than announced; nothing is kept.
+        AxisError: ``part.too-many-waiting``: the system has too many bytes of parts that no package
+            refers to.
+        BodyStoreFullError, DatabaseUnavailableError: it cannot be stored now; upload it again.
+    """
+    upload = UploadRecord(
+        id=uuid4(),
+        system_id=system_id,
+        size_bytes=size_bytes,
+        digest=expected,
+        created_at=now,
+        touched_at=now,
+        expires_at=now + LEASE,
+    )
+    # 1. Reserve its bytes. What a crash leaves of this ends by itself.
+    upload = await asyncio.to_thread(begin_upload, engine, upload, settings, now)
+    try:
+        # 2. Store the bytes. A crash leaves a file that nothing refers to.
+        reservation = Reservation(engine, upload, settings, now)
+        stored, digests = await _receive(pieces, bodies, reservation, settings, expected, also)
+        # 3. Record which system uploaded it.
+        return await asyncio.to_thread(record_stored, engine, system_id, stored, digests, now)
+    finally:
+        with suppress(DatabaseUnavailableError):
+            await asyncio.to_thread(_release, engine, upload)
+
+
+async def _receive(
+    pieces: AsyncIterable[bytes],
+    bodies: Bodies,
+    reservation: Reservation,
+    settings: PartSettings,
+    expected: bytes | None,
+    also: Collection[str],
+) -> tuple[StoredBody, Mapping[str, bytes]]:
+    hashers = {name: hashlib.new(name) for name in also}
+    with await asyncio.to_thread(bodies.writer) as writer:
+        async for piece in pieces:
+            size = writer.size_bytes + len(piece)
+            if size > settings.part_bytes:
+                raise AxisError("part.too-large", limit=settings.part_bytes, got=size)
+            await reservation.cover(size, most=settings.part_bytes)
+            await asyncio.to_thread(writer.write, piece)
+            for hasher in hashers.values():
+                hasher.update(piece)
+        if expected is not None and writer.digest != expected:
+            raise PartMismatchError(expected=expected.hex(), got=writer.digest.hex())
+        stored = await asyncio.to_thread(writer.commit)
+    return stored, {name: hasher.digest() for name, hasher in hashers.items()}
+
+
+def _release(engine: sa.Engine, upload: UploadRecord) -> None:
+    with transaction(engine) as connection:
+        forget_upload(connection, upload.id)
+
+
+def find_part(engine: sa.Engine, system_id: str, digest: bytes) -> StoredPart | None:
+    """Return the part with this SHA-256 if the system has uploaded it, or None.
+
+    Raises:
+        DatabaseUnavailableError: cannot tell now.
+    """
+    wanted = ("sha256", digest)
+    with transaction(engine) as connection:
+        part = parts_brought(connection, system_id, [wanted]).get(wanted)
+    return StoredPart(digest=digest, size_bytes=part.size_bytes) if part else None
+
+
+def record_stored(
+    engine: sa.Engine,
+    system_id: str,
+    stored: StoredBody,
+    digests: Mapping[str, bytes],
+    now: datetime,
+) -> StoredPart:
+    """Record that a system uploaded a part, whose bytes are durable; return the part.
+
+    ``digests`` are the other ones by which an envelope may refer to it, by algorithm.
+    """
+    part = PartRecord(
+        system_id=system_id,
+        digest=stored.digest,
+        size_bytes=stored.size_bytes,
+        received_at=now,
+        sha384=digests.get("sha384"),
+        sha512=digests.get("sha512"),
+    )
+    with transaction(engine) as connection:
+        record_part(connection, part)
+    return StoredPart(digest=stored.digest, size_bytes=stored.size_bytes)

@@ -1,0 +1,90 @@
+"""Tell auditors who looked at a document, and who searched for a name."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from itertools import islice
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.delivery.values import Package
+from axis.ledger.entry import Sealer
+from axis.services.accounts.access_log import Look, has_searched, is_of_document, record_look
+from axis.services.audit.access import admit_auditor
+from axis.settings import AuditSettings
+from axis.store.access_log import Reading, list_readings
+from axis.store.engine import transaction
+from axis.store.packages import packages_by_id
+from axis.store.search import words_of
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Asked:
+    """Which looks are asked for; what is not set matches every look."""
+
+    document: str | None = None  #: a DocumentId, a number/notation or a package id
+    who: str | None = None
+    searched: str = ""  #: words that were all in one search
+    since: datetime | None = None
+    until: datetime | None = None
+
+
+def find_readings(
+    engine: sa.Engine,
+    settings: AuditSettings,
+    asked: Asked,
+    *,
+    why: str,
+    sealer: Callable[[], Sealer],
+    limit: int,
+    now: datetime,
+) -> list[tuple[Reading, str | None]]:
+    """Return looks, newest first, each with the number of its document; the question is recorded.
+
+    Args:
+        engine: the database, with an auditor's rights.
+        settings: who may ask.
+        asked: which looks.
+        why: the reason for asking.
+        sealer: has the key by which searched words are recognised.
+        limit: at most so many.
+        now: the current time.
+
+    Raises:
+        AxisError: ``audit.not-an-auditor``: the account or the database user is not authorised.
+        AxisError: ``audit.no-reason``: no reason is given.
+        AxisError: ``document.unknown``: nothing goes by the name of the document.
+        AxisError: the key cannot be read.
+    """
+    words = words_of(asked.searched)
+    with transaction(engine) as connection:
+        auditor = admit_auditor(connection, settings, why)
+    criteria = [name for name in Asked.__slots__ if getattr(asked, name)]
+    look = Look(who=auditor.who, action="audit readings", criteria=criteria, why=why)
+    record_look(engine, None, look, now=now)
+    with transaction(engine) as connection:
+        document = is_of_document(connection, asked.document) if asked.document else None
+        found = list_readings(
+            connection,
+            package=document,
+            who=asked.who,
+            since=asked.since,
+            until=asked.until,
+            only_searches=bool(words),
+            limit=None if words else limit,
+        )
+        if words:
+            key = sealer()
+            found = (record for record in found if has_searched(key, record, words))
+        records = list(islice(found, limit))
+        ids = {record.package_id for record in records if record.package_id}
+        packages = packages_by_id(connection, ids)
+    return [(record, _sign(packages, record.package_id)) for record in records]
+
+
+def _sign(packages: Mapping[UUID, Package], package_id: UUID | None) -> str | None:
+    package = packages.get(package_id) if package_id else None
+    return (package.sign or package.document_id) if package else None

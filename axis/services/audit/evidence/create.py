@@ -1,0 +1,216 @@
+"""Create the evidence package of a document."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Callable, Iterable
+from datetime import datetime
+from pathlib import Path
+from typing import Final
+
+import msgspec
+import sqlalchemy as sa
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from axis.errors import AxisError
+from axis.formats.bounded import read_file
+from axis.ledger.entry import parse_leaf
+from axis.ledger.events import Event
+from axis.ledger.timestamp import token_of
+from axis.services.audit.evidence.container import media_type, write_container
+from axis.services.audit.evidence.readme import README
+from axis.services.audit.evidence.xades import sign_files
+from axis.services.certificates.trust_source import open_trust_source
+from axis.services.certificates.trust_statement import collect_responses
+from axis.services.ledger.cosigning import parse_witness
+from axis.services.ledger.receipts import Receipt, ReceiptSource
+from axis.services.ledger.signing import signer_of as log_signer
+from axis.services.ledger.timestamping import ask_authority, roots_of
+from axis.services.search.trace.history import DocumentHistory, gather_one
+from axis.settings import Settings
+from axis.store.attachments import read_report_files
+from axis.store.bodies import Bodies, open_bodies
+from axis.store.checkpoints import last_checkpoint, timestamp_covering
+from axis.store.engine import transaction
+from axis.store.revocation import find_crl, list_crl_versions
+from axis.store.trust import find_certificate
+from axis.trust.certificates import read_der, read_one
+from axis.trust.keys import load_key
+from axis.trust.path import judge_of
+from axis.trust.sign import Signer, signer_of
+
+#: Most bytes of separately uploaded attachments in one container.
+PARTS_BYTES: Final = 128 * 1024 * 1024
+
+
+def make_evidence(
+    engine: sa.Engine, settings: Settings, document: str, *, now: Callable[[], datetime]
+) -> bytes:
+    """Return the evidence package for a DocumentId, a number/notation or a package id.
+
+    Raises:
+        AxisError: ``document.unknown``: no document has this id or number.
+        AxisError: ``document.ambiguous``: several documents have this number.
+        AxisError: ``evidence.no-seal``: no seal certificate is configured.
+        AxisError: a body, a key or the tiles cannot be read.
+    """
+    seal = load_seal(settings)
+    history = gather_one(engine, document)
+    at = now()
+    files = {"README.txt": README.format(document=document, at=at.isoformat()).encode()}
+    # 1. The packages themselves, each read by its digest.
+    bodies = open_bodies(settings)
+    for package in history.packages:
+        if bodies.has(package.digest):
+            files[f"packages/{package.id}.edxml"] = bodies.read(package.digest)
+    files |= _parts(bodies, history)
+    # 2. The receipt of each ledger entry that a checkpoint covers.
+    receipts = [
+        receipt
+        for receipt in ReceiptSource(engine, settings).receipts(history.entries, stamped=True)
+        if receipt.proof is not None
+    ]
+    for receipt in receipts:
+        name = receipt.name.removesuffix(".tlog-proof")
+        files[f"evidence/{name}.json"] = receipt.entry.leaf
+        files[f"evidence/{name}.tlog-proof"] = str(receipt.proof).encode()
+    # 3. The time stamps, and the certificates and keys needed for verification.
+    files |= _timestamps(engine, receipts)
+    files |= _collect_signature_reports(engine, history)
+    files |= _trust(engine, settings, history, receipts)
+    # 4. The seal (signature) over all files.
+    media_types = {name: media_type(name) for name in files}
+    signatures = sign_files(files, media_types, seal, at, lambda data: _stamp(settings, data))
+    return write_container(files, signatures, at)
+
+
+def load_seal(settings: Settings) -> Signer:
+    """Return the signer of evidence packages.
+
+    Raises:
+        AxisError: ``evidence.no-seal``: no seal certificate is configured.
+        AxisError: the key or the certificate cannot be used.
+    """
+    evidence = settings.evidence
+    if not evidence.key or not evidence.certificate:
+        raise AxisError("evidence.no-seal")
+    path = settings.path(evidence.certificate)
+    try:
+        certificate = read_one(read_file(path), source=str(path))
+    except OSError as error:
+        raise AxisError("evidence.no-seal") from error
+    return signer_of(load_key(settings.path(evidence.key)), certificate)
+
+
+def _parts(bodies: Bodies, history: DocumentHistory) -> dict[str, bytes]:
+    """Return the separately uploaded attachments: a list of all, and the smaller files.
+
+    Large ones must be handed over separately; their digest is in the list, in the receipt and,
+    signed by the sender, in the package.
+    """
+    files: dict[str, bytes] = {}
+    listed = []
+    room = PARTS_BYTES
+    for package_id, parts in history.parts.items():
+        for part in parts:
+            inside = part.size_bytes <= room and bodies.has(part.digest)
+            name = f"attachments/{part.digest.hex()}.bin"
+            if inside and name not in files:
+                files[name] = bodies.read(part.digest)
+                room -= part.size_bytes
+            listed.append(
+                {
+                    "package": str(package_id),
+                    "content_id": part.content_id,
+                    "name": part.name,
+                    "content_type": part.content_type,
+                    "size_bytes": part.size_bytes,
+                    "sha256": part.digest.hex(),
+                    "file": name if inside else None,
+                }
+            )
+    if listed:
+        text = json.dumps(listed, ensure_ascii=False, indent=2)
+        files["attachments/index.json"] = f"{text}\n".encode()
+    return files
+
+
+def _collect_signature_reports(engine: sa.Engine, history: DocumentHistory) -> dict[str, bytes]:
+    """Return the reports that the ledger refers to, with their certificates and revocation data."""
+    if not history.attachments:
+        return {}
+    leaves = (parse_leaf(entry.leaf) for entry in history.entries)
+    ids = {
+        bytes.fromhex(str(leaf.facts["report"]))
+        for leaf in leaves
+        if leaf.event == Event.ATTACHMENT_CHECK and leaf.facts
+    }
+    with transaction(engine) as connection:
+        files = read_report_files(connection, ids)
+    index = {str(package_id): reports for package_id, reports in history.attachments.items()}
+    files["index.json"] = msgspec.json.format(msgspec.json.encode(index)) + b"\n"
+    return {f"signatures/{name}": content for name, content in files.items()}
+
+
+def _timestamps(engine: sa.Engine, receipts: Iterable[Receipt]) -> dict[str, bytes]:
+    files = {}
+    with transaction(engine) as connection:
+        for receipt in receipts:
+            log, index = receipt.entry.log, receipt.entry.leaf_index
+            if log is None or index is None:
+                continue
+            timestamp = timestamp_covering(connection, log, index)
+            if timestamp is None or timestamp.token is None:
+                continue
+            checkpoint = last_checkpoint(connection, log, below=timestamp.size)
+            if checkpoint is not None:
+                name = f"timestamps/{log}-{checkpoint.size}"
+                files[f"{name}.tsr"] = timestamp.token
+                files[f"{name}.checkpoint"] = checkpoint.note.encode()
+    return files
+
+
+def _trust(
+    engine: sa.Engine, settings: Settings, history: DocumentHistory, receipts: Iterable[Receipt]
+) -> dict[str, bytes]:
+    logs = sorted({receipt.entry.log for receipt in receipts if receipt.entry.log is not None})
+    keys = "".join(f"{log_signer(settings, log).verifier}\n" for log in logs)
+    files = {"trust/axis.vkey": keys.encode()}
+    if settings.notary.witnesses:
+        witnesses = [str(parse_witness(text).key) for text in settings.notary.witnesses]
+        files["trust/witnesses.vkey"] = "".join(f"{key}\n" for key in witnesses).encode()
+    if settings.notary.tsa_url:
+        roots = b"".join(root.public_bytes(Encoding.PEM) for root in roots_of(settings))
+        files["trust/tsa-roots.pem"] = roots
+    judge = judge_of(open_trust_source(engine, settings).current(skip_unreadable=True))
+    with transaction(engine) as connection:
+        for digest in sorted({p.certificate for p in history.packages if p.certificate}):
+            try:
+                der = find_certificate(connection, digest.hex()).der
+            except AxisError:
+                continue  # the package itself contains the certificate
+            certificate = read_der(der).x509
+            for about, response in collect_responses(judge, certificate).items():
+                files[f"trust/crls/{about[:16]}.ors"] = response
+            pem = certificate.public_bytes(Encoding.PEM)
+            files[f"trust/certificates/{digest.hex()[:16]}.pem"] = pem
+        for url in list_crl_versions(connection):
+            if crl := find_crl(connection, url):
+                files[f"trust/crls/{hashlib.sha256(crl).hexdigest()[:16]}.crl"] = crl
+    for kind in ("anchors", "intermediates", "crls"):
+        folder: Path = settings.path(getattr(settings.trust, kind))
+        for path in sorted(folder.glob("*")) if folder.is_dir() else ():
+            if path.is_file() and path.suffix in {".pem", ".crt", ".cer", ".der", ".crl"}:
+                files[f"trust/{kind}/{path.name}"] = path.read_bytes()
+    return files
+
+
+def _stamp(settings: Settings, data: bytes) -> bytes | None:
+    """Return a time stamp token over the seal, or None if the authority is unavailable."""
+    if not settings.notary.tsa_url:
+        return None
+    try:
+        return token_of(ask_authority(settings, data))
+    except (AxisError, OSError, ValueError):
+        return None

@@ -1,0 +1,1 @@
+"""The certificate registry, trust anchors, and the download of revocation data."""

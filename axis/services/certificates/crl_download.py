@@ -1,0 +1,220 @@
+"""Download certificate revocation lists on schedule, never while a package waits.
+
+Only hosts in the settings are contacted, never those in certificates, so that a sender cannot make
+the axis connect anywhere. The network is not trusted: the signature of a list is verified when a
+path is validated.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import http.client
+import time
+import urllib.error
+import urllib.request
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime
+from email.message import Message
+from pathlib import Path
+from typing import IO, Final, Literal
+from urllib.parse import urljoin, urlsplit
+
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from axis.errors import AxisError, Refusal
+from axis.services.installation.http import refusals_closed
+from axis.trust.material import read_crl
+
+SIZE_BYTES: Final = 64 * 1024 * 1024  #: most bytes of a list
+TIMEOUT_S: Final = 30.0
+_MAX_REDIRECTS: Final = 5
+_REDIRECTS: Final = frozenset({301, 302, 303, 307, 308})
+_TOTAL_TIMEOUTS: Final = 10  #: a whole response may take this many times the read timeout
+
+
+class DownloadFailedError(Exception):
+    """A download failed; the message is the reason."""
+
+
+class HostUnreachableError(DownloadFailedError):
+    """The server did not send a complete HTTP response."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Fetched:
+    """The result of one download."""
+
+    url: str
+    outcome: Literal["taken", "unchanged", "failed"]
+    next_update: datetime | None = None
+    refusal: Refusal | None = None
+
+
+def fetch_lists(urls: Iterable[str], folder: Path, *, now: datetime) -> Iterator[Fetched]:
+    """Download each list into the folder; after a failure the current list stays in place."""
+    folder.mkdir(parents=True, exist_ok=True)
+    configured = tuple(urls)
+    hosts = collect_hosts(configured)
+    for url in configured:
+        try:
+            crl = download_crl(url, hosts, now=now)
+            taken = _save_crl(url, crl, folder / name_crl_file(url))
+        except AxisError as error:
+            yield Fetched(url=url, outcome="failed", refusal=error.refusal)
+            continue
+        outcome: Literal["taken", "unchanged"] = "taken" if taken else "unchanged"
+        yield Fetched(url=url, outcome=outcome, next_update=crl.next_update_utc)
+
+
+def name_crl_file(url: str) -> str:
+    """Return the name of the file in which :func:`fetch_lists` saves the list of a URL."""
+    return f"{hashlib.sha256(url.encode()).hexdigest()[:16]}.crl"
+
+
+def download_crl(
+    url: str, hosts: Collection[str], *, now: datetime
+) -> x509.CertificateRevocationList:
+    """Return the CRL at a URL; its signature is not verified.
+
+    Raises:
+        AxisError: ``certificate.list-not-fetched``: the download failed or is not a current CRL.
+    """
+    try:
+        data = download(url, hosts, max_bytes=SIZE_BYTES, timeout_s=TIMEOUT_S)
+        crl = read_crl(data, source=url)
+    except DownloadFailedError as error:
+        raise reject_crl(url, str(error)) from error
+    except AxisError as error:
+        raise reject_crl(url, "the response is not a complete CRL") from error
+    if crl.next_update_utc is None or crl.next_update_utc < now:
+        raise reject_crl(url, "it is out of date")
+    return crl
+
+
+def check_replacement(
+    url: str, new: x509.CertificateRevocationList, old: x509.CertificateRevocationList
+) -> None:
+    """Return normally if a downloaded list may replace the current one.
+
+    Raises:
+        AxisError: ``certificate.list-not-fetched``: it has another issuer, or is older.
+    """
+    if new.issuer != old.issuer:
+        raise reject_crl(url, "it is another authority's")
+    if new.last_update_utc < old.last_update_utc:
+        raise reject_crl(url, "it is older than the one at hand")
+
+
+def reject_crl(url: str, reason: str) -> AxisError:
+    """Return the error for a list that was not stored."""
+    return AxisError("certificate.list-not-fetched", url=url, reason=reason)
+
+
+def _save_crl(url: str, crl: x509.CertificateRevocationList, target: Path) -> bool:
+    """Replace the current list; return False if the new one is identical."""
+    old = None
+    with suppress(OSError, AxisError):  # a missing or damaged file is replaced
+        old = read_crl(target.read_bytes(), source=str(target))
+    try:
+        if old is not None:
+            if old == crl:
+                return False
+            check_replacement(url, crl, old)
+        # Atomic: readers see either the old list or the new one.
+        part = target.with_suffix(".part")
+        part.write_bytes(crl.public_bytes(Encoding.DER))
+        part.replace(target)
+    except (OSError, ValueError) as error:
+        raise reject_crl(url, f"it cannot be saved: {error}") from error
+    return True
+
+
+def collect_hosts(urls: Iterable[str]) -> frozenset[str]:
+    """Return the host names of URLs; an invalid URL has none."""
+    hosts = set()
+    for url in urls:
+        with suppress(ValueError):
+            hosts.add(urlsplit(url).hostname or "")
+    return frozenset(hosts - {""})
+
+
+def download(
+    url: str,
+    hosts: Collection[str],
+    *,
+    max_bytes: int,
+    timeout_s: float,
+    post: tuple[str, bytes] | None = None,
+) -> bytes:
+    """Return the body at a URL, following redirects within ``hosts``.
+
+    Args:
+        url: an HTTP or HTTPS address.
+        hosts: the host names that may be contacted, with either scheme and on any port.
+        max_bytes: the maximum size of the body.
+        timeout_s: the maximum time for connecting and for each read.
+        post: the media type and the body of a POST request, which is repeated after a redirect.
+
+    Raises:
+        DownloadFailedError: there is no successful response within the limits.
+    """
+    opener = urllib.request.build_opener(NoRedirects)
+    headers, body = ({"Content-Type": post[0]}, post[1]) if post else ({}, None)
+    if not url.startswith(("http://", "https://")):
+        raise DownloadFailedError("only http and https are allowed")
+    try:
+        for _ in range(_MAX_REDIRECTS + 1):
+            request = urllib.request.Request(url, body, headers)  # noqa: S310  the scheme was checked
+            try:
+                with refusals_closed(), opener.open(request, timeout=timeout_s) as response:
+                    return _read_body(response, max_bytes, timeout_s * _TOTAL_TIMEOUTS)
+            except urllib.error.HTTPError as error:
+                url = _follow_redirect(url, error, hosts)
+    except (OSError, ValueError, http.client.HTTPException) as error:
+        raise HostUnreachableError(str(error) or type(error).__name__) from error
+    raise DownloadFailedError(f"it redirects more than {_MAX_REDIRECTS} times")
+
+
+def _follow_redirect(url: str, response: urllib.error.HTTPError, hosts: Collection[str]) -> str:
+    """Return the target of a redirect; raise DownloadFailedError for any other response."""
+    location = response.headers.get("Location")
+    if response.code not in _REDIRECTS or not location:
+        raise DownloadFailedError(f"HTTP {response.code} from {url}")
+    target = urljoin(url, location)
+    parts = urlsplit(target)
+    if parts.scheme not in ("http", "https") or parts.hostname not in hosts or "@" in parts.netloc:
+        raise DownloadFailedError(
+            f"it redirects to {target[:200]}, which is not on a configured host"
+        )
+    return target
+
+
+def _read_body(response: http.client.HTTPResponse, max_bytes: int, total_s: float) -> bytes:
+    """Read a body within a total time, so that a slow server cannot delay the other downloads."""
+    deadline = time.monotonic() + total_s
+    data = bytearray()
+    while piece := response.read1(64 * 1024):
+        data += piece
+        if len(data) > max_bytes:
+            raise DownloadFailedError(f"over {max_bytes} bytes")
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"the download took more than {total_s:.0f} s")
+    return bytes(data)
+
+
+class NoRedirects(urllib.request.HTTPRedirectHandler):
+    """Raise redirects as errors, so that the caller decides whether to follow them."""
+
+    def redirect_request(
+        self,
+        req: urllib.request.Request,
+        fp: IO[bytes],
+        code: int,
+        msg: str,
+        headers: Message,
+        newurl: str,
+    ) -> None:
+        return None

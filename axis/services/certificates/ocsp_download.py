@@ -1,0 +1,237 @@
+"""Query OCSP responders about certificates, on schedule, never while a package waits.
+
+As for CRLs, only configured hosts are contacted. A response replaces the current one if it is
+signed by the issuer or its delegated responder, states that the certificate is good or revoked now,
+and is not older. Any other response (stale, unknown, refused) is ignored; the current one is valid
+until its end. After that the revocation status is unknown, and packages are held until it is known.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from functools import partial
+from pathlib import Path
+from typing import Final, Literal
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.serialization import Encoding
+from cryptography.x509 import ocsp
+
+from axis.errors import AxisError, Refusal
+from axis.services.certificates.crl_download import (
+    DownloadFailedError,
+    HostUnreachableError,
+    collect_hosts,
+    download,
+)
+from axis.trust.authorities import AuthorityIndex
+from axis.trust.certificates import Certificate
+from axis.trust.errors import CertificateRevokedError, NoPathError
+from axis.trust.links import Link, link_of
+from axis.trust.material import Material
+from axis.trust.ocsp import GoodUntil, OcspAnswer, OcspAnswers, VerifiedResponse, read_answers
+
+SIZE_BYTES: Final = 64 * 1024  #: most bytes of a response
+TIMEOUT_S: Final = 15.0
+SKEW: Final = timedelta(minutes=5)  #: seconds that a responder's clock may be ahead of ours
+_MEDIA_TYPE: Final = "application/ocsp-request"
+_MAX_FAILURES: Final = 3  #: a responder that is unreachable this often in a row is skipped
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Answered:
+    """The result of the query about one certificate."""
+
+    sha256: bytes  #: SHA-256 of the certificate
+    subject: str
+    outcome: Literal["good", "revoked", "fresh", "failed"]  #: fresh: no query was due
+    url: str = ""
+    until: datetime | None = None  #: end of the current response, if it states good
+    refusal: Refusal | None = None
+
+
+class OcspClient:
+    """Queries the configured responders during one round, and skips those that are unreachable."""
+
+    def __init__(
+        self, urls: Iterable[str], authorities: AuthorityIndex, other_hosts: Collection[str] = ()
+    ) -> None:
+        """Keep the arguments; redirects may lead to the hosts of ``urls`` and ``other_hosts``."""
+        self._urls = tuple(urls)
+        self._hosts = collect_hosts(self._urls).union(other_hosts)
+        self._authorities = authorities
+        self._failures: Counter[str] = Counter()
+        self._last_failure: dict[str, str] = {}
+
+    def refresh(
+        self,
+        link: Link,
+        current: bytes | None,
+        save: Callable[[VerifiedResponse], None],
+        *,
+        now: datetime,
+    ) -> Answered | None:
+        """Query and save a response, unless ``current`` is in the first half of its validity.
+
+        Return None if there is no responder or the issuer is unknown; path validation reports that.
+        """
+        issuer = self._authorities.find_issuer(link)
+        if issuer is None or not self._urls:
+            return None
+        result = partial(Answered, sha256=link.fingerprint, subject=link.name)
+        known: list[OcspAnswer] = []
+        with suppress(AxisError):  # revoked or unreadable: query again
+            known = _read_about(link, current) if current else []
+            good = self._check(known, link, issuer, now)
+            if good is not None and now < _find_midpoint(good.since, good.until):
+                return result(outcome="fresh", until=good.until)
+        # The responders that the certificate names come first, and their failure is reported.
+        named = collect_hosts(link.ocsp_urls)
+        failures = []
+        for url in sorted(self._urls, key=lambda url: named.isdisjoint(collect_hosts([url]))):
+            try:
+                response, good = self._query(url, link, issuer, now)
+                if any(old.single.this_update_utc > response.this_update for old in known):
+                    raise DownloadFailedError("it is older than the one at hand")
+                save(response)
+            except (DownloadFailedError, OSError) as error:
+                failures.append((url, str(error)))
+                continue
+            if good is None:
+                return result(outcome="revoked", url=url)
+            return result(outcome="good", url=url, until=good.until)
+        url, reason = failures[0]
+        failure = AxisError(
+            "certificate.answer-not-fetched", subject=link.name, url=url, reason=reason
+        )
+        return result(outcome="failed", url=url, refusal=failure.refusal)
+
+    def _query(
+        self, url: str, link: Link, issuer: Link, now: datetime
+    ) -> tuple[VerifiedResponse, GoodUntil | None]:
+        """Return a verified response, and its validity unless the certificate is revoked.
+
+        Raises:
+            DownloadFailedError: there is no response, or it is not authentic and current.
+        """
+        data = self._post(url, _build_request(link, issuer))
+        try:
+            answers = _read_about(link, data)
+        except AxisError as error:
+            raise DownloadFailedError("the response is not an OCSP response") from error
+        try:
+            good = self._check(answers, link, issuer, now)
+        except CertificateRevokedError:
+            good = None
+        else:
+            if good is None:
+                raise DownloadFailedError(_explain_unusable(data, answers))
+        since = max(answer.single.this_update_utc for answer in answers)
+        until = max(answer.single.next_update_utc or since for answer in answers)
+        refresh_at = _find_midpoint(good.since, good.until) if good else now
+        response = VerifiedResponse(
+            link=link, der=data, this_update=since, next_update=until, refresh_at=refresh_at
+        )
+        return response, good
+
+    def _check(
+        self, answers: Sequence[OcspAnswer], link: Link, issuer: Link, now: datetime
+    ) -> GoodUntil | None:
+        """Check responses now, or at their start if the responder's clock is slightly ahead."""
+        since = max((answer.single.this_update_utc for answer in answers), default=now)
+        at = since if now < since <= now + SKEW else now
+        allow_sha1 = self._authorities.is_legacy(issuer)
+        return OcspAnswers(answers).check(link, issuer, at, allow_sha1=allow_sha1)
+
+    def _post(self, url: str, request: bytes) -> bytes:
+        if self._failures[url] >= _MAX_FAILURES:
+            raise HostUnreachableError(self._last_failure[url])
+        try:
+            data = download(
+                url,
+                self._hosts,
+                max_bytes=SIZE_BYTES,
+                timeout_s=TIMEOUT_S,
+                post=(_MEDIA_TYPE, request),
+            )
+        except HostUnreachableError as error:
+            self._failures[url] += 1
+            self._last_failure[url] = str(error)
+            raise
+        self._failures[url] = 0
+        return data
+
+
+def fetch_answers(
+    certificates: Iterable[Certificate],
+    issuers: Iterable[x509.Certificate],
+    urls: Iterable[str],
+    folder: Path,
+    *,
+    clock: Callable[[], datetime],
+) -> Iterator[Answered]:
+    """Keep a current response for each certificate in a folder, for use without a database.
+
+    A certificate whose issuer is not among ``issuers`` is skipped; path validation reports it.
+    ``clock`` is read for each certificate, because querying thousands takes a long time.
+    """
+    folder.mkdir(parents=True, exist_ok=True)
+    client = OcspClient(urls, AuthorityIndex(Material(intermediates=tuple(issuers))))
+
+    def save(response: VerifiedResponse) -> None:
+        target = folder / name_response_file(response.link.fingerprint)
+        part = target.with_suffix(".part")  # readers see either the old response or the new one
+        part.write_bytes(response.der)
+        part.replace(target)
+
+    for certificate in certificates:
+        try:
+            link = link_of(certificate.x509)
+        except NoPathError:
+            continue
+        file = folder / name_response_file(link.fingerprint)
+        current = file.read_bytes() if file.exists() else None
+        if result := client.refresh(link, current, save, now=clock()):
+            yield result
+
+
+def name_response_file(certificate_sha256: bytes) -> str:
+    """Return the name of the file in which :func:`fetch_answers` saves a response."""
+    return f"{certificate_sha256.hex()}.ors"
+
+
+def _read_about(link: Link, data: bytes) -> list[OcspAnswer]:
+    """Return the statuses in a response that have the serial number of a certificate."""
+    serial = link.certificate.serial_number
+    answers = read_answers(data, source="–")
+    return [answer for answer in answers if answer.single.serial_number == serial]
+
+
+def _explain_unusable(data: bytes, answers: Sequence[OcspAnswer]) -> str:
+    status = ocsp.load_der_ocsp_response(data).response_status
+    if status is not ocsp.OCSPResponseStatus.SUCCESSFUL:
+        return f"refused: {status.name.lower()}"
+    if any(answer.single.certificate_status is ocsp.OCSPCertStatus.UNKNOWN for answer in answers):
+        return "unknown"
+    if any(answer.single.next_update_utc is None for answer in answers):
+        return "the response has no nextUpdate"
+    return "stale, not authentic, or about another"
+
+
+def _find_midpoint(since: datetime, until: datetime) -> datetime:
+    return since + (until - since) / 2
+
+
+def _build_request(link: Link, issuer: Link) -> bytes:
+    """Return an OCSP request by RFC 5019: one certificate, identified by SHA-1, no nonce."""
+    builder = ocsp.OCSPRequestBuilder().add_certificate(
+        link.certificate,
+        issuer.certificate,
+        hashes.SHA1(),  # noqa: S303  SHA-1 only identifies the issuer here
+    )
+    return builder.build().public_bytes(Encoding.DER)

@@ -1,0 +1,155 @@
+"""Register, list, revoke and check the certificates that offices sign with.
+
+Where a certificate is named by a digest, that is the start of its SHA-256 in hexadecimal digits;
+CertificateNotFoundError says that none or more than one starts so.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Literal
+
+import sqlalchemy as sa
+
+from axis.directory.snapshot import Directory
+from axis.errors import AxisError, Fault
+from axis.services.certificates.trust_source import TrustSource
+from axis.store import trust
+from axis.store.directory import load_directory
+from axis.store.engine import transaction
+from axis.trust.certificates import Certificate, read_der
+from axis.trust.file_problems import find_file_problems
+from axis.trust.links import link_of
+from axis.trust.path import check_usage, judge_of
+from axis.trust.registry import RegisteredCertificate
+
+
+def register_certificate(
+    engine: sa.Engine,
+    certificate: Certificate,
+    *,
+    office: str | None,
+    valid_from: datetime | None,
+    valid_to: datetime | None,
+    now: datetime,
+    directory: Directory | None = None,
+) -> tuple[bool, bool]:
+    """Register a certificate, and let it sign for the office with a code from ``valid_from`` on.
+
+    Return whether it was not registered before, and whether it may newly sign for the office. The
+    directory is loaded if the caller has none.
+
+    Raises:
+        AxisError: ``certificate.key-usage``: it is an authority's, or not for signing documents.
+        OfficeUnknownError: no office has this code now; nothing was registered.
+    """
+    check_usage(link_of(certificate.x509))
+    with transaction(engine) as connection:
+        is_new = trust.register_certificate(connection, certificate, at=now)
+        is_bound = office is not None and trust.bind_certificate(
+            connection,
+            certificate.sha256,
+            (directory or load_directory(connection)).office_with(office, now).office_id,
+            valid_from=valid_from or now,
+            valid_to=valid_to,
+        )
+    return is_new, is_bound
+
+
+def list_certificates(
+    engine: sa.Engine,
+    now: datetime,
+    *,
+    office: str | None = None,
+    expiring_before: datetime | None = None,
+    directory: Directory | None = None,
+) -> tuple[list[RegisteredCertificate], Directory]:
+    """Return certificates by expiry, and the directory, which is loaded if the caller has none.
+
+    With ``office``, they are those that were ever bound to the office with this code.
+
+    Raises:
+        OfficeUnknownError: no office has this code now.
+    """
+    with transaction(engine) as connection:
+        if directory is None:
+            directory = load_directory(connection)
+        office_id = directory.office_with(office, now).office_id if office else None
+        return trust.list_certificates(
+            connection, office_id=office_id, expiring_before=expiring_before
+        ), directory
+
+
+def find_certificate(engine: sa.Engine, digest: str) -> tuple[RegisteredCertificate, Directory]:
+    """Return the certificate with a digest, and the directory, which names its offices."""
+    with transaction(engine) as connection:
+        return trust.find_certificate(connection, digest), load_directory(connection)
+
+
+def revoke_certificate(
+    engine: sa.Engine, digest: str, *, reason: str, now: datetime
+) -> tuple[bytes, bool]:
+    """Refuse what a certificate signs from now on; return its SHA-256, and False if it was before.
+
+    Packages that were accepted before stay accepted.
+    """
+    with transaction(engine) as connection:
+        sha256 = trust.find_certificate(connection, digest).sha256
+        return sha256, trust.revoke_certificate(connection, sha256, at=now, reason=reason)
+
+
+@dataclass(frozen=True, slots=True)
+class PathStatus:
+    """The result of validating a certificate's path."""
+
+    error: AxisError | None = None  #: with ``Fault.OUTAGE``, the status cannot be determined now
+    weak: bool = False  #: it has a path through a legacy authority, even if revocation is unknown
+
+    @property
+    def verdict(self) -> Literal["valid", "invalid", "unknown"]:
+        """The result in one word."""
+        if self.error is None:
+            return "valid"
+        return "invalid" if self.error.fault is Fault.INPUT else "unknown"
+
+
+class PathChecker:
+    """Validates certificates as for a package that arrives now, and finds unusable trust files."""
+
+    def __init__(self, source: TrustSource, *, now: datetime) -> None:
+        """Load the trust material, without the files that cannot be read.
+
+        Raises:
+            DatabaseUnavailableError: the database cannot be reached.
+        """
+        self._source = source
+        self._now = now
+        self._judge = judge_of(source.current(skip_unreadable=True))
+
+    def check_path(self, der: bytes) -> PathStatus:
+        """Return the status of a certificate's path."""
+        try:
+            path = self._judge.find_cached(hashlib.sha256(der).digest(), self._now)
+            return PathStatus(weak=(path or self._judge.judge(read_der(der), self._now)).weak)
+        except AxisError as error:
+            is_unknown = error.code == "certificate.revocation-unknown"
+            return PathStatus(error=error, weak=is_unknown and self._has_legacy_issuer(der))
+
+    def _has_legacy_issuer(self, der: bytes) -> bool:
+        authorities = self._judge.authorities
+        issuer = authorities.find_issuer(link_of(read_der(der).x509))
+        return issuer is not None and authorities.is_legacy(issuer)
+
+    def list_file_problems(self) -> list[AxisError]:
+        """Return an error for every trust file that cannot be used."""
+        return list(find_file_problems(self._source.folder.load(), now=self._now))
+
+
+def select_certificates(engine: sa.Engine, digest: str | None) -> list[RegisteredCertificate]:
+    """Return the certificate with a digest, or all certificates without one."""
+    with transaction(engine) as connection:
+        if digest:
+            return [trust.find_certificate(connection, digest)]
+        return trust.list_certificates(connection)

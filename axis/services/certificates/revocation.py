@@ -1,0 +1,215 @@
+"""Download CRLs and OCSP responses from the configured hosts, and store them in the database."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from datetime import datetime, timedelta
+from pathlib import Path
+from typing import Final, Literal
+
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from axis.errors import AxisError
+from axis.services.certificates.crl_download import (
+    Fetched,
+    check_replacement,
+    collect_hosts,
+    download_crl,
+    name_crl_file,
+    reject_crl,
+)
+from axis.services.certificates.ocsp_download import Answered, OcspClient, name_response_file
+from axis.services.certificates.trust_source import TrustSource
+from axis.settings import Settings
+from axis.store import revocation
+from axis.store.engine import reading, transaction
+from axis.store.trust import list_certificates
+from axis.trust.authorities import AuthorityIndex
+from axis.trust.errors import NoPathError
+from axis.trust.links import Link, link_of
+from axis.trust.material import read_crl
+from axis.trust.ocsp import VerifiedResponse
+from axis.trust.path import PathJudge
+from axis.trust.policies import PathRules
+from axis.trust.registry import CertificateState
+from axis.trust.revocation import is_supported
+
+#: An authority needs no OCSP response while CRLs give its status for at least this time.
+_CRL_MARGIN: Final = timedelta(hours=1)
+#: Expired responses about certificates that are not registered are kept for this time.
+_KEEP_EXPIRED: Final = timedelta(days=7)
+
+
+def fetch_crls(source: TrustSource, settings: Settings, *, now: datetime) -> Iterator[Fetched]:
+    """Download and store each configured CRL; a failure affects neither the others nor its row.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    if not settings.trust.crl_urls:
+        return
+    authorities = AuthorityIndex(source.folder.load().material)
+    for url in settings.trust.crl_urls:
+        old = None
+        with reading(source.engine) as connection:
+            stored = revocation.find_crl(connection, url)
+        with suppress(AxisError):  # a missing or damaged list is replaced
+            old = read_crl(stored or b"", source=url)
+        try:
+            crl = download_crl(url, _list_hosts(settings), now=now)
+            _check_crl(url, crl, old, authorities, now)
+        except AxisError as error:
+            yield Fetched(url=url, outcome="failed", refusal=error.refusal)
+            continue
+        outcome: Literal["taken", "unchanged"] = "unchanged" if crl == old else "taken"
+        if outcome == "taken":
+            der = crl.public_bytes(Encoding.DER)
+            with transaction(source.engine) as connection:
+                revocation.save_crl(connection, url, der, next_update=crl.next_update_utc or now)
+            _remove_superseded(source.folder.crl_folder / name_crl_file(url))
+        yield Fetched(url=url, outcome=outcome, next_update=crl.next_update_utc)
+
+
+def fetch_ocsp_responses(
+    source: TrustSource,
+    settings: Settings,
+    certificates: Iterable[x509.Certificate],
+    *,
+    carried: Sequence[x509.Certificate] = (),
+    skip: Callable[[bytes], bool] = lambda _: False,
+    clock: Callable[[], datetime],
+) -> list[Answered]:
+    """Obtain and store OCSP responses about any certificates and the intermediates above them.
+
+    Only the responders in ``[trust] ocsp_urls`` are queried, and only if the stored response has
+    passed half of its validity. There is no result for a certificate that cannot be parsed or has
+    no known issuer, nor for an intermediate whose status a current CRL gives. Afterwards
+    ``source.current()`` contains the responses.
+
+    Args:
+        source: the trust material and its database.
+        settings: of the installation.
+        certificates: they need not be registered.
+        carried: untrusted intermediates that came with the certificates.
+        skip: returns whether the certificate with this SHA-256 is left out.
+        clock: it is read for each certificate, because querying thousands takes a long time.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    if not settings.trust.ocsp_urls:
+        return []
+    material = source.current(skip_unreadable=True)
+    by_crls = PathJudge(replace(material, carried=tuple(carried), answers=(), stored_answers={}))
+    client = OcspClient(settings.trust.ocsp_urls, by_crls.authorities, _list_hosts(settings))
+
+    def save(response: VerifiedResponse) -> None:
+        with transaction(source.engine) as connection:
+            revocation.save_response(connection, response)
+        _remove_superseded(source.folder.crl_folder / name_response_file(response.link.fingerprint))
+
+    results = []
+    for link in _add_intermediates(certificates, by_crls.authorities):
+        if skip(link.fingerprint) or (link.is_authority and _has_crl(by_crls, link, clock())):
+            continue
+        with reading(source.engine) as connection:
+            current = revocation.find_response(connection, link.fingerprint)
+        if result := client.refresh(link, current, save, now=clock()):
+            results.append(result)
+    return results
+
+
+def list_certificates_in_use(
+    source: TrustSource, *, now: datetime, only_due: bool = False
+) -> list[x509.Certificate]:
+    """Return the active registered certificates, and the intermediates that issued them.
+
+    With ``only_due``, they are limited to those that sign for an office and need a new response.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    with transaction(source.engine) as connection:
+        registered = list_certificates(connection)
+        fresh = revocation.list_fresh(connection, at=now) if only_due else set()
+    active = [
+        each
+        for each in registered
+        if each.state(now) is CertificateState.ACTIVE
+        and (not only_due or any(binding.holds(now) for binding in each.bindings))
+    ]
+    authorities = AuthorityIndex(source.folder.load().material)
+    issuers: list[x509.Certificate] = []
+    # One certificate for each issuer's name is enough, and saves parsing all the others.
+    for der in {each.issuer: each.der for each in active}.values():
+        with suppress(NoPathError):
+            name = link_of(x509.load_der_x509_certificate(der)).issuer
+            issuers += [link.certificate for link in authorities.list_intermediates(name)]
+    due = (each.der for each in active if each.sha256 not in fresh)
+    valid = [issuer for issuer in issuers if now <= issuer.not_valid_after_utc]
+    return [*valid, *map(x509.load_der_x509_certificate, due)]
+
+
+def delete_expired(source: TrustSource, settings: Settings, *, now: datetime) -> None:
+    """Delete the expired revocation data that will not be renewed.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    with transaction(source.engine) as connection:
+        revocation.delete_expired_crls(connection, settings.trust.crl_urls, now=now)
+    with transaction(source.engine) as connection:
+        revocation.delete_expired_responses(connection, before=now - _KEEP_EXPIRED)
+
+
+def _check_crl(
+    url: str,
+    new: x509.CertificateRevocationList,
+    old: x509.CertificateRevocationList | None,
+    authorities: AuthorityIndex,
+    now: datetime,
+) -> None:
+    """Return normally if a downloaded list may be stored.
+
+    Only an authentic, current list is protected. A forged one must not keep the real one out.
+    """
+    if not is_supported(new):
+        raise reject_crl(url, "it has a malformed or unsupported extension or entry")
+    if old is None or (old.next_update_utc or now) <= now or not authorities.knows_signer(old):
+        return
+    check_replacement(url, new, old)
+    if not authorities.knows_signer(new):
+        raise reject_crl(url, "no installed authority signed it")
+
+
+def _add_intermediates(
+    certificates: Iterable[x509.Certificate], authorities: AuthorityIndex
+) -> list[Link]:
+    """Return the certificates and the intermediates above them, each once, authorities first."""
+    links: dict[bytes, Link] = {}
+    for certificate in certificates:
+        with suppress(NoPathError):
+            chain = authorities.list_chain(link_of(certificate))
+            links.update((link.fingerprint, link) for link in chain)
+    return sorted(links.values(), key=lambda link: not link.is_authority)
+
+
+def _has_crl(by_crls: PathJudge, link: Link, now: datetime) -> bool:
+    try:
+        by_crls.find(link, now + _CRL_MARGIN, PathRules(for_documents=False))
+    except AxisError:
+        return False
+    return True
+
+
+def _list_hosts(settings: Settings) -> frozenset[str]:
+    return collect_hosts((*settings.trust.crl_urls, *settings.trust.ocsp_urls))
+
+
+def _remove_superseded(path: Path) -> None:
+    """Remove the file in which an earlier release kept the previous download, if there is one."""
+    with suppress(OSError):
+        path.unlink()

@@ -1,0 +1,121 @@
+"""Build the trust statement that an axis gives to agents."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from datetime import datetime
+
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from axis.directory.codes import other_form
+from axis.directory.snapshot import Directory
+from axis.errors import AxisError, Fault
+from axis.services.certificates.trust_source import TrustSource
+from axis.services.ledger.signing import signer_named
+from axis.settings import Settings
+from axis.store.engine import reading
+from axis.store.trust import find_certificate_der
+from axis.trust.links import link_of
+from axis.trust.path import PathJudge, judge_of
+from axis.trust.policies import PathRules
+from axis.trust.statement import SignedStatement, TrustStatement, sign_statement
+
+
+def build_statement(
+    source: TrustSource,
+    settings: Settings,
+    directory: Directory,
+    *,
+    office: str,
+    certificate_sha256: bytes | None,
+    nonce: str,
+    now: datetime,
+) -> SignedStatement:
+    """Return the signed statement for an office.
+
+    It has the OCSP responses for the path of one registered certificate, and none for any other
+    digest. All responses together would be tens of megabytes for each agent every few hours.
+
+    Raises:
+        AxisError: ``certificate.trust-unavailable``: a trust file or the key cannot be read.
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    judge = _load_judge(source)
+    der = None
+    if certificate_sha256 is not None:
+        with reading(source.engine) as connection:
+            der = find_certificate_der(connection, certificate_sha256)
+    statement = TrustStatement(
+        office=office,
+        codes=_list_codes(directory, office, now),
+        anchors=[link.certificate.public_bytes(Encoding.DER) for link in judge.authorities.anchors],
+        intermediates=[
+            certificate.public_bytes(Encoding.DER)
+            for certificate in judge.material.intermediates
+            if _has_path(judge, certificate, now)
+        ],
+        crls=sorted(judge.revocation.crls),
+        responses=collect_responses(judge, x509.load_der_x509_certificate(der)) if der else {},
+    )
+    try:
+        signer = signer_named(settings, settings.notary.origin)
+        return sign_statement(statement, signer, nonce=nonce)
+    except AxisError as error:
+        raise AxisError("certificate.trust-unavailable") from error
+
+
+def find_crl(source: TrustSource, sha256: bytes) -> bytes | None:
+    """Return the current CRL that has this SHA-256, in DER; errors as for the statement."""
+    crl = _load_judge(source).revocation.crls.get(sha256.hex())
+    return None if crl is None else crl.public_bytes(Encoding.DER)
+
+
+def collect_responses(judge: PathJudge, certificate: x509.Certificate) -> dict[str, bytes]:
+    """Return the newest OCSP response for each certificate of a chain, by its SHA-256."""
+    responses = {}
+    with suppress(AxisError):  # a certificate that cannot be parsed has no responses
+        chain = judge.authorities.list_chain(link_of(certificate))
+        for link in chain:
+            issuer = judge.authorities.find_issuer(link)
+            newest = judge.revocation.answers.find_newest(link, issuer) if issuer else None
+            if newest is not None:
+                responses[link.fingerprint.hex()] = newest.response.public_bytes(Encoding.DER)
+    return responses
+
+
+def _load_judge(source: TrustSource) -> PathJudge:
+    try:
+        return judge_of(source.current())
+    except AxisError as error:
+        if error.fault is not Fault.INPUT:
+            raise
+        # An incomplete list would make agents remove authorities.
+        raise AxisError("certificate.trust-unavailable") from error
+
+
+def _has_path(judge: PathJudge, certificate: x509.Certificate, now: datetime) -> bool:
+    """Return whether an intermediate has a valid path now, or had one when it expired."""
+    rules = PathRules(for_documents=False, check_revocation=False)
+    try:
+        judge.find(link_of(certificate), min(now, certificate.not_valid_after_utc), rules)
+    except AxisError:
+        return False
+    return True
+
+
+def _list_codes(directory: Directory, code: str, now: datetime) -> list[str]:
+    """Return the codes of an office, except those that now belong to another office."""
+
+    def find_holder(code: str) -> str | None:
+        office = directory.find(code, now)
+        if office is not None:
+            return office.office_id
+        holders = directory.holders(code)
+        return holders[-1].office_id if holders else None
+
+    office_id = find_holder(code)
+    record = directory.record(office_id) if office_id else None
+    written = {fact.code for fact in record.codes} if record else set()
+    candidates = written | set(map(other_form, written))
+    return sorted(each for each in candidates if find_holder(each) == office_id)

@@ -1,1 +1,0 @@
-"""Check that database, bodies, queues and ledger are consistent with each other."""

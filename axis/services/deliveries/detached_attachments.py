@@ -1,0 +1,90 @@
+"""Lists and streams the attachments of a delivery that were uploaded separately.
+
+They have the names and types that the sender signed. A name is for people and never a path; the
+receiver compares the digest with the one in the signature.
+
+All functions that read the database raise DatabaseUnavailableError if it cannot be reached.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from datetime import datetime
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.delivery.states import Event as Step
+from axis.delivery.states import advance
+from axis.errors import AxisError
+from axis.ledger.entry import Sealer
+from axis.services.deliveries.mailbox import find_delivery, read_delivery, take_step
+from axis.store.bodies import Bodies
+from axis.store.detached_attachments import PackagePart, parts_of_packages
+from axis.store.engine import reading, transaction
+from axis.store.retention import is_purged
+
+
+def parts(engine: sa.Engine, *, delivery_id: UUID, system_id: str) -> list[PackagePart]:
+    """Return the separately uploaded attachments of a delivery, in the order of the manifest.
+
+    Raises:
+        DeliveryUnknownError: this system has no such delivery.
+    """
+    with reading(engine) as connection:
+        package_id = read_delivery(connection, delivery_id, system_id).delivery.package_id
+        return parts_of_packages(connection, [package_id]).get(package_id, [])
+
+
+def parts_of(
+    engine: sa.Engine, package_ids: Collection[UUID]
+) -> Mapping[UUID, Sequence[PackagePart]]:
+    """Return the separately uploaded attachments of packages that have some, by package."""
+    with reading(engine) as connection:
+        return parts_of_packages(connection, package_ids)
+
+
+def fetch_part(
+    engine: sa.Engine,
+    bodies: Bodies,
+    sealer: Sealer,
+    *,
+    delivery_id: UUID,
+    system_id: str,
+    content_id: str,
+    now: datetime,
+) -> tuple[PackagePart, Iterator[bytes]]:
+    """Return a separately uploaded attachment, and its bytes in small pieces.
+
+    This counts as fetching the delivery, like :func:`.mailbox.fetch` of its envelope,
+    because the document can no longer be recalled unseen. A system confirms the delivery once it
+    has stored the envelope and all parts. The digest is checked at the end of the iteration.
+
+    Raises:
+        DeliveryUnknownError: this system has no such delivery.
+        DeliveryOverError: it was recalled, refused, redirected, or is over otherwise.
+        TransitionRefusedError: it is held or parked.
+        AxisError: ``part.unknown``: the delivery has no such separately uploaded attachment.
+        AxisError: ``delivery.purged``: it was confirmed long ago, and its bytes were removed.
+        BodyMissingError, BodyCorruptError: the store is damaged; the latter at the end.
+    """
+    # 1. Check that it exists, before the ledger says that it was handed out.
+    with transaction(engine) as connection:
+        delivery, _ = find_delivery(connection, delivery_id, system_id)
+        listed = parts_of_packages(connection, [delivery.package_id])
+        purged = is_purged(connection, delivery.package_id)
+    advance(delivery.state, Step.FETCH)
+    part = next(
+        (part for part in listed.get(delivery.package_id, ()) if part.content_id == content_id),
+        None,
+    )
+    if part is None:
+        raise AxisError("part.unknown", delivery_id=str(delivery_id), content_id=content_id)
+    if purged:
+        raise AxisError("delivery.purged", delivery_id=str(delivery_id))
+    bodies.size_of(part.digest)  # raises now if the bytes are missing
+    # 2. Record. If the response is lost after this, the system fetches again.
+    with transaction(engine) as connection:
+        delivery, digest = find_delivery(connection, delivery_id, system_id)
+        take_step(connection, delivery, Step.FETCH, sealer, now=now, digest=digest)
+    return part, bodies.stream(part.digest)

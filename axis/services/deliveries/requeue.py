@@ -1,0 +1,90 @@
+"""Rebuilds the receivers' queues from the database, after RabbitMQ has lost them.
+
+A notice that is still in a queue is then delivered twice; receivers recognise it by the delivery's
+id. The intake queue cannot be rebuilt and need not be: what was in it has no receipt, and its
+senders send again.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.broker.connection import connected, open_channel
+from axis.broker.publisher import Publisher
+from axis.broker.topology import declare_system_queues, declare_topology
+from axis.delivery.values import Delivery
+from axis.services.deliveries.notification import publish_notices
+from axis.settings import AmqpSettings
+from axis.store.deliveries import mark_offered
+from axis.store.engine import transaction
+from axis.store.notifications import PendingNotification, open_after
+
+#: Deliveries that are read, published and marked together.
+CHUNK: Final = 1000
+
+
+@dataclass(slots=True)
+class Requeued:
+    """The result for one system."""
+
+    system_id: str
+    told: int = 0
+    untold: int = 0  #: notices that RabbitMQ did not confirm; the scheduler publishes them again
+
+
+async def requeue(
+    engine: sa.Engine,
+    amqp: AmqpSettings,
+    systems: Collection[str],
+    *,
+    clock: Callable[[], datetime],
+    told: Callable[[int], None] = lambda _count: None,
+) -> list[Requeued]:
+    """Publish a notice of every open delivery to the queues of ``systems``; purge nothing.
+
+    ``told`` is called after each chunk with the number of its deliveries.
+
+    Raises:
+        BusUnavailableError: RabbitMQ cannot be reached.
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    done = []
+    async with connected(amqp.url, name="axis requeue") as connection:
+        channel = await open_channel(connection, confirms=True)
+        await declare_topology(channel)
+        await declare_system_queues(channel, sorted(systems))
+        publisher = Publisher(channel, window=amqp.publish_window, timeout_s=amqp.publish_timeout_s)
+        for system_id in sorted(systems):
+            result = Requeued(system_id=system_id)
+            last: Delivery | None = None
+            while chunk := await asyncio.to_thread(_read, engine, system_id, last):
+                last = chunk[-1].delivery
+                results = await publish_notices(publisher, system_id, chunk)
+                offered = [
+                    notification.delivery.id
+                    for notification, error in zip(chunk, results, strict=True)
+                    if error is None
+                ]
+                await asyncio.to_thread(_mark, engine, offered, clock())
+                result.told += len(offered)
+                result.untold += len(chunk) - len(offered)
+                told(len(chunk))
+            done.append(result)
+    return done
+
+
+def _read(engine: sa.Engine, system_id: str, last: Delivery | None) -> list[PendingNotification]:
+    with transaction(engine) as connection:
+        return open_after(connection, system_id, last, limit=CHUNK)
+
+
+def _mark(engine: sa.Engine, offered: list[UUID], at: datetime) -> None:
+    with transaction(engine) as connection:
+        mark_offered(connection, offered, at=at)

@@ -1,0 +1,1 @@
+"""Resources of an installation: database, body store, key files and alarms."""

@@ -1,0 +1,18 @@
+"""Shared code for outgoing HTTP requests with urllib."""
+
+from __future__ import annotations
+
+import urllib.error
+import urllib.request
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+
+@contextmanager
+def refusals_closed() -> Iterator[None]:
+    """Close the connection of an HTTP error response, which urllib raises as an exception."""
+    try:
+        yield
+    except urllib.error.HTTPError as error:
+        error.close()
+        raise

@@ -1,0 +1,114 @@
+"""Read and create the ledger's key files; files that others may read are refused."""
+
+from __future__ import annotations
+
+import os
+import secrets
+import stat
+from pathlib import Path
+
+from cryptography.exceptions import UnsupportedAlgorithm
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.serialization import (
+    Encoding,
+    NoEncryption,
+    PrivateFormat,
+    load_pem_private_key,
+)
+
+from axis.errors import AxisError
+from axis.formats.bounded import SMALL_FILE_BYTES, check_size
+from axis.ledger.note import ED25519, NoteSigner
+from axis.trust.file_modes import others_may_open
+
+
+def read_key_file(path: Path) -> bytes:
+    """Return the bytes of a key file.
+
+    Raises:
+        AxisError: ``ledger.key-unreadable``: the file is missing or cannot be read.
+        AxisError: ``ledger.key-open``: others than its owner have access to it.
+    """
+    try:
+        with path.open("rb") as file:
+            mode = os.fstat(file.fileno()).st_mode
+            if others_may_open(mode):
+                raise AxisError("ledger.key-open", path=str(path), got=f"{stat.S_IMODE(mode):03o}")
+            check_size(path, SMALL_FILE_BYTES)
+            return file.read()
+    except OSError as error:
+        raise AxisError("ledger.key-unreadable", path=str(path), reason=error.strerror) from error
+
+
+def write_key_file(path: Path, content: bytes) -> None:
+    """Create a key file, durably and readable only by its owner; never replace an existing one.
+
+    Raises:
+        AxisError: ``ledger.key-exists``: the file already exists.
+        AxisError: ``ledger.key-unreadable``: the file cannot be created.
+    """
+    path.parent.mkdir(parents=True, exist_ok=True)
+    try:
+        handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    except FileExistsError as error:
+        raise AxisError("ledger.key-exists", path=str(path)) from error
+    except OSError as error:
+        raise AxisError("ledger.key-unreadable", path=str(path), reason=error.strerror) from error
+    with os.fdopen(handle, "wb") as file:
+        file.write(content)
+        file.flush()
+        os.fsync(file.fileno())
+
+
+def replace_private(path: Path, content: bytes) -> None:
+    """Write a file atomically, durably and for its owner alone, whoever could read it before."""
+    new = path.with_name(f".{path.name}.new")
+    new.unlink(missing_ok=True)
+    try:
+        with os.fdopen(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
+            file.write(content)
+            file.flush()
+            os.fsync(file.fileno())
+        new.replace(path)
+    finally:
+        new.unlink(missing_ok=True)
+
+
+def make_salt_key(path: Path) -> None:
+    """Create a new key for ids and salts (32 random bytes).
+
+    Raises:
+        AxisError: ``ledger.key-exists``: the file already exists; replacing it would change all
+            ids.
+    """
+    write_key_file(path, secrets.token_bytes(32))
+
+
+def make_notary_key(path: Path) -> None:
+    """Create a new key that checkpoints are signed with (Ed25519, PEM).
+
+    Raises:
+        AxisError: ``ledger.key-exists``: the file already exists; receipts depend on it.
+    """
+    pem = Ed25519PrivateKey.generate().private_bytes(
+        Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()
+    )
+    write_key_file(path, pem)
+
+
+def read_signer(path: Path, name: str, kind: int = ED25519) -> NoteSigner:
+    """Load a key file as the signer with this name.
+
+    Raises:
+        AxisError: the file cannot be read, or others can read it
+            too.
+        AxisError: ``notary.key``: it does not contain an Ed25519 key.
+    """
+    pem = read_key_file(path)
+    try:
+        key = load_pem_private_key(pem, password=None)
+    except (ValueError, TypeError, UnsupportedAlgorithm) as error:
+        raise AxisError("notary.key", path=str(path)) from error
+    if not isinstance(key, Ed25519PrivateKey):
+        raise AxisError("notary.key", path=str(path))
+    return NoteSigner(name, key, kind)

@@ -1,0 +1,59 @@
+"""Groups: named lists of addressees. List them, change one, find its members."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+import sqlalchemy as sa
+
+from axis.directory.column_names import OFFICE_COLUMNS
+from axis.directory.groups import expand
+from axis.directory.values import GroupFact, Office
+from axis.errors import AxisError
+from axis.formats.problems import Problems, TableRefusedError
+from axis.formats.reading import Table, read_table
+from axis.store.directory import load_directory
+from axis.store.directory_groups import load_groups, set_group
+from axis.store.engine import transaction
+
+__all__ = ["list_groups", "list_members", "read_members", "set_group"]
+
+
+def read_members(data: bytes, *, source: str) -> Table:
+    """Return a list of offices with their codes, such as ``axis office export`` writes.
+
+    Raises:
+        TableRefusedError: it has no column of codes, or a line cannot be read.
+    """
+    problems = Problems()
+    names = {"code": OFFICE_COLUMNS["code"]}
+    table = read_table(data, problems, required=("code",), names=names)
+    if not table.lines and not problems:
+        problems.add(AxisError("table.no-lines"))
+    if problems:
+        raise TableRefusedError.of(problems.sorted(), source=source)
+    return table
+
+
+def list_groups(engine: sa.Engine) -> list[GroupFact]:
+    """Return all groups by id, each with its past and future definitions in the order of time.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    with transaction(engine) as connection:
+        groups = load_groups(connection).groups
+    return sorted(groups, key=lambda group: (group.group_id, group.start))
+
+
+def list_members(engine: sa.Engine, group_id: str, at: datetime) -> list[Office]:
+    """Return the offices that get a document for a group at an instant.
+
+    Raises:
+        GroupUnknownError: the group does not exist then.
+        OfficeUnknownError: its rule names an office that is unknown then.
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    with transaction(engine) as connection:
+        directory, groups = load_directory(connection), load_groups(connection)
+    return expand(directory, groups, group_id, at)

@@ -1,0 +1,1 @@
+"""Packages: intake, validation, recording, and the results that senders receive."""

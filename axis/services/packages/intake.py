@@ -1,0 +1,141 @@
+"""Accepts one package from an API: stores the bytes, then publishes the intake notice."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Final
+from uuid import UUID
+
+from axis.broker.notices import IntakeNotice, encode_notice
+from axis.broker.publisher import Publisher
+from axis.broker.topology import intake_queue
+from axis.delivery.ids import package_id_of
+from axis.services.packages.backpressure import Backpressure
+from axis.services.packages.urgency import SCANNED_BYTES, PriorityScanner
+from axis.store.bodies import Bodies, StoredBody
+
+#: Bodies up to this size, as most are, are assembled in memory and stored by one call; at least as
+#: much as :class:`PriorityScanner` reads.
+SMALL: Final = 2 * SCANNED_BYTES
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Ticket:
+    """A package was stored and will be validated; this is not a receipt."""
+
+    package_id: UUID
+    digest: bytes
+    size_bytes: int
+    notice: IntakeNotice | None = None  #: the intake notice, once it is published
+
+
+async def submit(
+    pieces: AsyncIterable[bytes],
+    *,
+    system_id: str,
+    door: str,
+    now: datetime,
+    bodies: Bodies,
+    publisher: Publisher,
+    max_bytes: int,
+    reply_to: str | None = None,
+    backpressure: Backpressure | None = None,
+    admit: Callable[[Ticket], Awaitable[None]] | None = None,
+    relayed: str | None = None,
+) -> Ticket:
+    """Accept one package of an authenticated system for validation.
+
+    A package over ``max_bytes`` is hashed completely but not kept; the relay records its refusal
+    like any other. ``admit`` may refuse a package by its digest and size before it is kept.
+    ``relayed`` is the ledger entry under which another axis forwarded the package.
+
+    Raises:
+        IntakeBusyError: ``backpressure`` refuses more packages now; nothing was read or accepted.
+        BodyStoreFullError: the body store cannot write; nothing was accepted.
+        PublishUnconfirmedError: RabbitMQ did not confirm the notice. The bytes are stored but
+            nothing refers to them; the sender sends again.
+    """
+    # 0. Check the capacity. A sender that must retry later has lost nothing.
+    if backpressure is not None:
+        await backpressure.check()
+    # 1. Store the bytes and hash them meanwhile. A crash leaves a file that nothing refers to.
+    scanner = PriorityScanner()
+
+    async def admit_body(body: StoredBody) -> None:
+        if admit is not None:
+            await admit(_ticket(system_id, body))
+
+    body, stored = await _store(pieces, bodies, max_bytes, scanner, admit_body)
+    # 2. Publish. From here the package will be judged: RabbitMQ has the notice on disk.
+    ticket = _ticket(system_id, body)
+    notice = IntakeNotice(
+        package_id=ticket.package_id,
+        system_id=system_id,
+        digest=body.digest.hex(),
+        size_bytes=body.size_bytes,
+        door=door,
+        received_at=now,
+        reply_to=reply_to,
+        relayed=relayed,
+        stored=stored,
+    )
+    await publisher.publish(encode_notice(notice), routing_key=intake_queue(scanner.lane))
+    return replace(ticket, notice=notice)
+
+
+def _ticket(system_id: str, body: StoredBody) -> Ticket:
+    return Ticket(
+        package_id=package_id_of(system_id, body.digest),
+        digest=body.digest,
+        size_bytes=body.size_bytes,
+    )
+
+
+async def _store(
+    pieces: AsyncIterable[bytes],
+    bodies: Bodies,
+    max_bytes: int,
+    scanner: PriorityScanner,
+    admit: Callable[[StoredBody], Awaitable[None]],
+) -> tuple[StoredBody, bool]:
+    """Store a body; return its digest and size, and False if it was too large to be kept."""
+    # A small body is assembled in memory and stored at once; a large one is streamed.
+    begun: list[bytes] = []
+    size = 0
+    source = aiter(pieces)
+    async for piece in source:
+        scanner.feed(piece)
+        begun.append(piece)
+        size += len(piece)
+        if size > SMALL:
+            break
+    else:
+        if size <= max_bytes:
+            whole = b"".join(begun)
+            digest = hashlib.sha256(whole).digest()
+            await admit(StoredBody(digest=digest, size_bytes=size))
+            return await asyncio.to_thread(bodies.put, whole), True
+    with await asyncio.to_thread(bodies.writer) as writer:
+        over = False
+        async for piece in _chained(begun, source):  # the scanner has read enough
+            over = over or writer.size_bytes + len(piece) > max_bytes
+            if over:
+                writer.hash_only(piece)
+            else:
+                await asyncio.to_thread(writer.write, piece)
+        received = StoredBody(digest=writer.digest, size_bytes=writer.size_bytes)
+        await admit(received)
+        if over:
+            return received, False
+        return await asyncio.to_thread(writer.commit), True
+
+
+async def _chained(begun: list[bytes], rest: AsyncIterable[bytes]) -> AsyncIterator[bytes]:
+    while begun:
+        yield begun.pop(0)
+    async for piece in rest:
+        yield piece

@@ -1,0 +1,98 @@
+"""Stops the intake while the ledger is not cosigned by witnesses, or not signed by the notary.
+
+Both checks are optional (``[notary] witness_strict``, ``stop_after_s``) and off by default:
+accepted packages are in the database either way, and are signed when the notary works again.
+"""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Callable
+from datetime import UTC, datetime
+from typing import Final, NamedTuple
+
+import sqlalchemy as sa
+
+from axis.ledger.errors import CosignersOverdueError
+from axis.services.ledger.witness_monitor import demand_cosigned
+from axis.settings import Settings
+from axis.store.checkpoints import last_checkpoint
+from axis.store.engine import transaction
+from axis.store.errors import DatabaseUnavailableError
+from axis.store.ledger import has_waiting, head_size, latest_log
+
+_LOG: Final = logging.getLogger(__name__)
+
+
+def _now() -> datetime:
+    return datetime.now(UTC)
+
+
+class _Signed(NamedTuple):
+    """How much of the ledger is signed."""
+
+    log: int | None
+    size: int  #: of the last checkpoint
+    is_behind: bool  #: there are entries beyond it
+
+
+class LedgerHealth:
+    """Checks the ledger for :class:`axis.services.packages.backpressure.Backpressure`."""
+
+    def __init__(
+        self,
+        engine: sa.Engine,
+        settings: Settings,
+        *,
+        now: Callable[[], datetime] = _now,
+        elapsed: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._engine = engine
+        self._settings = settings
+        self._now = now
+        self._elapsed = elapsed
+        self._behind: tuple[int | None, int, float] | None = None
+
+    def reason_to_stop(self) -> str | None:
+        """Return why the intake must stop: ``witnesses``, ``notary`` or ``database-away``; or None.
+
+        The notary counts as unable to sign if entries waited for ``stop_after_s`` and nothing was
+        signed in that time. The times of the entries do not matter, because a queue that is
+        processed late brings old entries.
+        """
+        notary = self._settings.notary
+        strict = notary.witness_strict and notary.witness_quorum > 0
+        if not strict and notary.stop_after_s <= 0:
+            return None
+        try:
+            signed = self._read()
+            if notary.stop_after_s > 0 and self._behind_for(signed) > notary.stop_after_s:
+                return "notary"
+            if strict and signed.log is not None:
+                demand_cosigned(self._engine, self._settings, log=signed.log, now=self._now())
+        except CosignersOverdueError as error:
+            _LOG.warning("intake stopped", extra={"code": error.code})
+            return "witnesses"
+        except DatabaseUnavailableError:
+            return "database-away"  # cannot tell now
+        return None
+
+    def _read(self) -> _Signed:
+        with transaction(self._engine) as connection:
+            log = latest_log(connection)
+            if log is None:
+                return _Signed(None, 0, has_waiting(connection))
+            last = last_checkpoint(connection, log)
+            size = last.size if last else 0
+            head = head_size(connection, log) or 0
+            return _Signed(log, size, head > size or has_waiting(connection))
+
+    def _behind_for(self, signed: _Signed) -> float:
+        """Return for how many seconds entries have waited while nothing was signed."""
+        if not signed.is_behind:
+            self._behind = None
+            return 0.0
+        if self._behind is None or self._behind[:2] != (signed.log, signed.size):
+            self._behind = (signed.log, signed.size, self._elapsed())
+        return self._elapsed() - self._behind[2]

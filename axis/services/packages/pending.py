@@ -1,0 +1,173 @@
+"""Resubmits packages without a verdict: those lost with a queue, and those that were set aside.
+
+An API that answers "accepted for validation, the result follows" records the package first. Its
+intake notice is published again until there is a verdict, even if RabbitMQ lost its data.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator, Callable, Collection, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+import aiormq
+import sqlalchemy as sa
+from aiormq.channel import Channel
+
+from axis.broker.connection import connected, open_channel
+from axis.broker.errors import BusUnavailableError, NoticeUnreadableError
+from axis.broker.notices import DeliveryNotice, IntakeNotice, encode_notice, parse_notice
+from axis.broker.publisher import Publisher
+from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, declare_topology
+from axis.settings import AmqpSettings
+from axis.store.engine import transaction
+from axis.store.pending_packages import (
+    UnjudgedPackage,
+    forget_judged,
+    mark_published,
+    set_aside,
+    unjudged,
+)
+
+log = logging.getLogger(__name__)
+
+#: Cause of packages that reached RabbitMQ's delivery limit: their workers ended before they did.
+KILLED: Final = "worker-ended"
+
+#: How often a package that was set aside is retried automatically, each time after a restart.
+TRIED_BY_ITSELF: Final = 5
+
+#: The parking queue is checked every so many rounds, even if no package is due.
+LOOK_EVERY: Final = 12
+
+
+@dataclass(slots=True, kw_only=True)
+class Resubmission:
+    """Publishes intake notices of packages without a verdict again."""
+
+    engine: sa.Engine
+    amqp: AmqpSettings
+    clock: Callable[[], datetime]
+    _rounds: int = 0
+    _unreadable: int = 0  #: messages in the parking queue that are not notices
+
+    async def round(self) -> int:
+        """Resubmit the packages that are due; return how many.
+
+        The first round also resubmits packages that were set aside, because the axis may have been
+        fixed, and all packages if the intake queue is empty, because RabbitMQ may have lost data.
+
+        Raises:
+            BusUnavailableError: RabbitMQ cannot be reached; the next round repeats this.
+            DatabaseUnavailableError: the database cannot be reached; likewise.
+        """
+        is_first, published = self._rounds == 0, 0
+        now = self.clock()
+        is_due = any(package.is_due(now) for package in await asyncio.to_thread(self._read))
+        if is_first or is_due or self._rounds % LOOK_EVERY == 0:
+            async with self._channel("axis clock, packages") as channel:
+                await self.record_parked(channel)
+                there = await channel.queue_declare(INTAKE_QUEUE, passive=True)
+                packages = await asyncio.to_thread(self._read)
+                published = await self.publish(
+                    channel,
+                    [
+                        package
+                        for package in packages
+                        if package.is_due(now) or (is_first and _is_due_at_start(package, there))
+                    ],
+                )
+        self._rounds += 1
+        return published
+
+    async def again(self, systems: Collection[str] | None) -> int:
+        """Resubmit all packages without a verdict, of these systems or of all; return how many.
+
+        Raises:
+            BusUnavailableError: RabbitMQ cannot be reached.
+            DatabaseUnavailableError: the database cannot be reached.
+        """
+        async with self._channel("axis requeue, packages") as channel:
+            await self.record_parked(channel)
+            return await self.publish(channel, await asyncio.to_thread(self._read, systems))
+
+    @asynccontextmanager
+    async def _channel(self, name: str) -> AsyncIterator[Channel]:
+        async with connected(self.amqp.url, name=name) as connection:
+            channel = await open_channel(connection, confirms=True)
+            await declare_topology(channel)
+            yield channel
+
+    async def publish(self, channel: Channel, packages: Sequence[UnjudgedPackage]) -> int:
+        """Publish packages to the intake queue again; return how many RabbitMQ confirmed."""
+        publisher = Publisher(
+            channel, window=self.amqp.publish_window, timeout_s=self.amqp.publish_timeout_s
+        )
+        results = await publisher.publish_all(
+            ("", INTAKE_QUEUE, encode_notice(package.notice)) for package in packages
+        )
+        published = [
+            package for package, error in zip(packages, results, strict=True) if error is None
+        ]
+        # After a crash before this, the notices are published once more, which changes nothing.
+        await asyncio.to_thread(self._mark, published)
+        return len(published)
+
+    async def record_parked(self, channel: Channel) -> None:
+        """Move packages from the parking queue into the database, where operators see them.
+
+        Delivery notices are dropped, because their deliveries are in the database already. Messages
+        that are not notices of the axis stay in the queue.
+        """
+        there = await channel.queue_declare(PARKED_QUEUE, passive=True)
+        if (there.message_count or 0) <= self._unreadable:
+            return
+        tags: list[int] = []
+        packages: list[IntakeNotice] = []
+        unreadable: list[bytes] = []
+        for _ in range(there.message_count or 0):
+            message = await channel.basic_get(PARKED_QUEUE)
+            if not isinstance(message.delivery, aiormq.spec.Basic.GetOk):
+                break
+            tags.append(message.delivery.delivery_tag or 0)
+            try:
+                notice = parse_notice(message.body, queue=PARKED_QUEUE)
+            except NoticeUnreadableError:
+                unreadable.append(message.body)
+                continue
+            if isinstance(notice, IntakeNotice):
+                packages.append(notice)
+            elif isinstance(notice, DeliveryNotice):
+                log.warning("published again later", extra={"delivery": str(notice.delivery_id)})
+        await asyncio.to_thread(self._record, packages)
+        # Published again, not requeued: RabbitMQ 4 drops messages that return here too often.
+        publisher = Publisher(channel, window=self.amqp.publish_window, timeout_s=10)
+        results = await publisher.publish_all(("", PARKED_QUEUE, body) for body in unreadable)
+        if any(results):
+            raise BusUnavailableError(reason="the parking queue takes nothing")
+        if tags:
+            await channel.basic_ack(tags[-1], multiple=True)
+        self._unreadable = len(unreadable)
+
+    def _read(self, systems: Collection[str] | None = None) -> list[UnjudgedPackage]:
+        with transaction(self.engine) as connection:
+            forget_judged(connection)
+            return unjudged(connection, systems=systems)
+
+    def _mark(self, packages: Sequence[UnjudgedPackage]) -> None:
+        with transaction(self.engine) as connection:
+            mark_published(connection, packages, at=self.clock())
+
+    def _record(self, packages: Sequence[IntakeNotice]) -> None:
+        with transaction(self.engine) as connection:
+            set_aside(connection, [(notice, KILLED) for notice in packages], at=self.clock())
+
+
+def _is_due_at_start(package: UnjudgedPackage, intake: aiormq.spec.Queue.DeclareOk) -> bool:
+    if package.cause is not None:
+        return package.times_set_aside < TRIED_BY_ITSELF
+    return not intake.message_count

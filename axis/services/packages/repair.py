@@ -1,0 +1,115 @@
+"""Mends refused packages with what the directory knows about the codes of offices."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import datetime, timedelta
+from pathlib import Path
+from typing import Final
+
+from axis.delivery.values import Package
+from axis.directory.grace import signatories
+from axis.directory.snapshot import Directory
+from axis.envelope.diagnosis import diagnose
+from axis.envelope.limits import Limits
+from axis.envelope.repair import Mended, Repair, is_repairable, mend
+from axis.errors import AxisError, Fault
+from axis.formats.spelling import tidy
+from axis.services.offices.queries import current_directory
+from axis.settings import Settings
+from axis.store.engine import open_engine
+
+__all__ = ["Mended", "known_directory", "mend_package", "possible_repairs"]
+
+_PREFIX: Final = "000.00.00."  #: what codes of provinces and ministries began with
+_MOST_BYTES: Final = 8 * 1024 * 1024  #: packages above are not looked at for a page
+
+
+def mend_package(
+    body: bytes,
+    directory: Directory | None,
+    settings: Settings,
+    *,
+    now: datetime,
+    reason: str | None = None,
+) -> Mended:
+    """Return a refused package with every safe repair.
+
+    The sender's code becomes that of its only successor once the old one may no longer sign. Old
+    codes of recipients stay, because the axis finds the successor by itself.
+
+    Args:
+        body: the refused package.
+        directory: the offices; None leaves their codes as they are.
+        settings: of the installation.
+        now: the time at which the package will be sent.
+        reason: why a document is recalled, updated or replaced, if the package does not say it.
+
+    Raises:
+        AxisError: the package cannot be read, and no safe repair would change that.
+    """
+    grace = timedelta(days=settings.directory.grace_days)
+
+    def current_code(code: str, is_sender: bool) -> str:
+        if directory is None:
+            return code
+        known = _known_code(directory, code)
+        if not is_sender:
+            return known
+        try:
+            signatories(directory, known, now, grace)
+        except AxisError as error:
+            successor = str(error.facts.get("successor"))
+            return successor if directory.find(successor, now) else known
+        return known
+
+    limits = Limits(package_bytes=settings.limits.package_bytes)
+    return mend(body, current_code=current_code, reason=reason, limits=limits)
+
+
+def possible_repairs(
+    package: Package,
+    read: Callable[[], bytes],
+    directory: Directory,
+    settings: Settings,
+    *,
+    now: datetime,
+) -> tuple[Repair, ...]:
+    """Return the repairs after which a refused package has no fault of its own left.
+
+    The result is empty if there is none, or the package is large; ``read`` returns its bytes.
+    """
+    refusal = package.refusal
+    if refusal is None or not is_repairable(refusal.code):
+        return ()
+    if package.size_bytes > _MOST_BYTES:
+        return ()
+    try:
+        mended = mend_package(read(), directory, settings, now=now)
+    except AxisError:
+        return ()
+    limits = Limits(package_bytes=settings.limits.package_bytes)
+    return () if diagnose(mended.body, limits) else mended.repairs
+
+
+def known_directory(settings: Settings) -> Directory | None:
+    """Return the directory of this installation; None on a machine that has none."""
+    file = settings.database_url.partition("sqlite:///")[2]
+    if file and not Path(file).exists():
+        return None
+    engine = open_engine(settings.database_url)
+    try:
+        return current_directory(engine)
+    except AxisError as error:
+        if error.fault is not Fault.OUTAGE:
+            raise
+        return None
+    finally:
+        engine.dispose()
+
+
+def _known_code(directory: Directory, code: str) -> str:
+    """Return the code as the directory writes it; an unknown one as it is."""
+    plain = tidy(code).upper()
+    spellings = (code, plain, plain.removeprefix(_PREFIX), f"{_PREFIX}{plain}")
+    return next((spelling for spelling in spellings if directory.holders(spelling)), code)

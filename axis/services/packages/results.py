@@ -1,0 +1,158 @@
+"""Tells senders what became of their packages: verdicts, deliveries, and what still waits.
+
+All functions that read the database raise DatabaseUnavailableError if it cannot be reached.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.delivery.values import Delivery, Package
+from axis.envelope.diagnosis import diagnose
+from axis.envelope.limits import Limits
+from axis.errors import AxisError, Refusal
+from axis.services.packages.errors import set_aside_refusal
+from axis.services.packages.intake import Ticket
+from axis.store import notifications
+from axis.store.access import claim_key
+from axis.store.deliveries import deliveries_of
+from axis.store.engine import reading, transaction
+from axis.store.notifications import judged_packages
+from axis.store.packages import packages_by_id, packages_sent
+from axis.store.pending_packages import UnjudgedPackage, unjudged
+from axis.store.retention import is_purged
+
+#: Beginnings of the codes of errors that are in the envelope itself; a package can have several.
+_IN_ENVELOPE: Final = frozenset({"schema", "envelope", "attachment"})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Verdict:
+    """The verdict on a package, and its deliveries."""
+
+    package: Package
+    deliveries: tuple[Delivery, ...]  #: in the order of the addressees; () if refused
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AwaitedVerdict:
+    """A package whose verdict is still to come."""
+
+    ticket: Ticket
+    refusal: Refusal | None  #: why the axis could not judge it yet, if it has failed to
+
+
+def load_verdicts(engine: sa.Engine, package_ids: Collection[UUID]) -> Mapping[UUID, Verdict]:
+    """Return the verdicts that exist, with their deliveries."""
+    with reading(engine) as connection:
+        judged = judged_packages(connection, package_ids)
+    return {
+        package_id: Verdict(package=package, deliveries=tuple(deliveries))
+        for package_id, (package, deliveries) in judged.items()
+    }
+
+
+def find_verdict(engine: sa.Engine, package_id: UUID) -> Verdict | None:
+    """Return the verdict on a package, or None while a refused one is judged again."""
+    verdict = load_verdicts(engine, [package_id]).get(package_id)
+    if verdict is not None and verdict.package.refusal is not None:
+        with transaction(engine) as connection:
+            if unjudged(connection, [package_id]):
+                return None
+    return verdict
+
+
+def find_awaited(engine: sa.Engine, package_id: UUID, system_id: str) -> AwaitedVerdict | None:
+    """Return a package of a system that is recorded as waiting for its verdict, or None.
+
+    A package that was submitted a moment ago may not be recorded yet.
+    """
+    with transaction(engine) as connection:
+        awaited = unjudged(connection, [package_id], systems=[system_id])
+    for package in awaited:
+        digest = bytes.fromhex(package.notice.digest)
+        size_bytes = package.notice.size_bytes
+        return AwaitedVerdict(
+            ticket=Ticket(package_id=package_id, digest=digest, size_bytes=size_bytes),
+            refusal=set_aside_refusal(package.cause),
+        )
+    return None
+
+
+def list_unjudged(engine: sa.Engine, system_id: str) -> list[UnjudgedPackage]:
+    """Return the packages of a system that never had a verdict, the oldest first."""
+    with transaction(engine) as connection:
+        packages = unjudged(connection, systems=[system_id])
+        judged = packages_by_id(connection, [package.notice.package_id for package in packages])
+    return [package for package in packages if package.notice.package_id not in judged]
+
+
+def packages_between(engine: sa.Engine, system_id: str, first: UUID, last: UUID) -> set[UUID]:
+    """Return the packages of a system with ids in a range, or at least two of them."""
+    with transaction(engine) as connection:
+        judged = notifications.packages_between(connection, system_id, first, last)
+        others = unjudged(connection, systems=[system_id])
+    ids = [package.notice.package_id for package in others]
+    return {*judged, *(package_id for package_id in ids if first <= package_id <= last)}
+
+
+def sent_packages(
+    engine: sa.Engine,
+    system_id: str,
+    *,
+    before: tuple[datetime, UUID] | None = None,
+    only_open: bool = False,
+    limit: int = 100,
+) -> list[Verdict]:
+    """Return the newest verdicts on packages of a system, or only those with open deliveries.
+
+    ``before`` has ``decided_at`` and id of the last package on the previous page.
+    """
+    with transaction(engine) as connection:
+        packages = packages_sent(
+            connection, system_id, before=before, only_open=only_open, limit=limit
+        )
+        deliveries: dict[UUID, list[Delivery]] = {package.id: [] for package in packages}
+        for delivery in deliveries_of(connection, list(deliveries)):
+            deliveries[delivery.package_id].append(delivery)
+    return [
+        Verdict(package=package, deliveries=tuple(deliveries[package.id])) for package in packages
+    ]
+
+
+def check_body_kept(engine: sa.Engine, package_id: UUID) -> None:
+    """Check that the bytes of a package were not removed after the retention time.
+
+    Raises:
+        AxisError: ``delivery.purged``: they were.
+    """
+    with transaction(engine) as connection:
+        if is_purged(connection, package_id):
+            raise AxisError("delivery.purged", delivery_id=str(package_id))
+
+
+def claim_idempotency_key(
+    engine: sa.Engine, system_id: str, key: str, package_id: UUID, *, now: datetime
+) -> UUID:
+    """Return the package that an idempotency key of a system stands for: this one if it is new."""
+    with transaction(engine) as connection:
+        return claim_key(connection, system_id, key, package_id, at=now)
+
+
+def all_errors(
+    package: Package, read: Callable[[], bytes], *, package_bytes: int
+) -> Sequence[Refusal]:
+    """Return all errors in the envelope of a package, so that they can be corrected at once.
+
+    The list is empty if the package was accepted, or refused for another reason; ``read``, which
+    returns its bytes, is not called then.
+    """
+    if package.refusal is None or package.refusal.code.partition(".")[0] not in _IN_ENVELOPE:
+        return []
+    return diagnose(read(), Limits(package_bytes=package_bytes))

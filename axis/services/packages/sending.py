@@ -1,0 +1,108 @@
+"""Sends packages from the axis's own host, and waits for their verdicts."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterable, Callable, Sequence
+from datetime import datetime
+
+import sqlalchemy as sa
+
+from axis.broker.connection import connected, open_channel
+from axis.broker.publisher import Publisher
+from axis.broker.topology import declare_topology
+from axis.delivery.values import Package
+from axis.errors import AxisError
+from axis.services.packages.backpressure import Backpressure
+from axis.services.packages.intake import Ticket, submit
+from axis.services.packages.ledger_health import LedgerHealth
+from axis.services.packages.waiting import record_awaited, wait_for_verdicts
+from axis.settings import Settings
+from axis.store.bodies import open_bodies
+from axis.store.directory import load_directory
+from axis.store.engine import transaction
+
+
+def send(
+    engine: sa.Engine,
+    settings: Settings,
+    packages: Sequence[tuple[str, AsyncIterable[bytes]]],
+    *,
+    timeout_s: float,
+    clock: Callable[[], datetime],
+) -> list[tuple[Ticket, Package | None]]:
+    """Submit packages, and return each with its verdict, or None if that does not come in time.
+
+    Args:
+        engine: the database.
+        settings: of the installation.
+        packages: for each package the system that sends it, and its exact bytes.
+        timeout_s: how long to wait after the last was submitted, in seconds.
+        clock: returns the current time.
+
+    Raises:
+        IntakeBusyError, BodyStoreFullError, PublishUnconfirmedError: a package was not accepted;
+            send all again.
+        BusUnavailableError, DatabaseUnavailableError: it is unknown what was accepted; send again.
+    """
+    since = clock()
+    # 1. Store the bytes, publish the notices. Crashes: see :mod:`axis.services.packages.intake`.
+    tickets = asyncio.run(_submit(engine, settings, packages, clock))
+    # 2. Wait.
+    ids = [ticket.package_id for ticket in tickets]
+    verdicts = wait_for_verdicts(engine, ids, timeout_s=timeout_s, since=since)
+    # 3. Record what is still to come, so that it comes even if RabbitMQ loses its data.
+    awaited = [
+        ticket.notice for ticket in tickets if ticket.package_id not in verdicts and ticket.notice
+    ]
+    if awaited:
+        record_awaited(engine, awaited)
+    return [(ticket, verdicts.get(ticket.package_id)) for ticket in tickets]
+
+
+def system_of_sender(engine: sa.Engine, code: str, *, now: datetime) -> str:
+    """Return the system that acts for the office with a code.
+
+    Raises:
+        AxisError: ``sender.unknown-office``: no office has this code now.
+        AxisError: ``sender.no-system``: no system acts for it.
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    with transaction(engine) as connection:
+        directory = load_directory(connection)
+    office = directory.find(code, now)
+    if office is None:
+        raise AxisError("sender.unknown-office", sender=code)
+    system = directory.system_of(office.office_id, now)
+    if system is None:
+        raise AxisError("sender.no-system", sender=code)
+    return system.system_id
+
+
+async def _submit(
+    engine: sa.Engine,
+    settings: Settings,
+    packages: Sequence[tuple[str, AsyncIterable[bytes]]],
+    clock: Callable[[], datetime],
+) -> list[Ticket]:
+    bodies = open_bodies(settings)
+    async with connected(settings.amqp.url, name="axis send") as connection:
+        channel = await open_channel(connection, confirms=True)
+        await declare_topology(channel)
+        publisher = Publisher(channel, window=1, timeout_s=settings.amqp.publish_timeout_s)
+        backpressure = Backpressure(
+            channel, bodies.root, settings.intake, ledger=LedgerHealth(engine, settings)
+        )
+        return [
+            await submit(
+                pieces,
+                system_id=system_id,
+                door="command",
+                now=clock(),
+                bodies=bodies,
+                publisher=publisher,
+                max_bytes=settings.limits.package_bytes,
+                backpressure=backpressure,
+            )
+            for system_id, pieces in packages
+        ]

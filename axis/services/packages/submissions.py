@@ -1,0 +1,96 @@
+"""Answers systems that submit packages in messages, and wait for the verdicts without a connection.
+
+All functions raise DatabaseUnavailableError if the database cannot be reached.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from datetime import datetime
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.broker.notices import IntakeNotice
+from axis.delivery.values import Package
+from axis.errors import AxisError
+from axis.ledger.entry import parse_leaf
+from axis.ledger.events import Event
+from axis.services.ledger.receipts import ReceiptSource
+from axis.store import pending_packages as unjudged
+from axis.store.bodies import Bodies
+from axis.store.detached_attachments import parts_brought
+from axis.store.engine import reading, transaction
+from axis.store.ledger import entries_of
+from axis.store.packages import package_by_id, packages_by_id
+
+
+def is_uploaded(
+    engine: sa.Engine, bodies: Bodies, system_id: str, digest: bytes, size: int, *, now: datetime
+) -> bool:
+    """Return whether this system uploaded the bytes of a package; they are kept for a while."""
+    wanted = ("sha256", digest)
+    with transaction(engine) as connection:
+        found = parts_brought(connection, system_id, [wanted], now=now).get(wanted)
+    return found is not None and found.size_bytes == size and bodies.has(digest)
+
+
+def read_verdicts(
+    engine: sa.Engine,
+    package_ids: Collection[UUID],
+    *,
+    owed: Collection[tuple[IntakeNotice, str]],
+    answered: Collection[UUID],
+) -> Mapping[UUID, Package]:
+    """Return the verdicts that exist, and record which answers are owed.
+
+    Args:
+        engine: the database.
+        package_ids: the packages whose senders wait.
+        owed: packages that wait for long, with the data that :func:`owed_answers` returns.
+        answered: packages whose senders have received the verdict.
+    """
+    with transaction(engine) as connection:
+        packages = packages_by_id(connection, package_ids)
+        if owed:
+            notices, answers = zip(*owed, strict=True)
+            unjudged.add_unjudged(connection, notices, answers)
+        if answered:
+            unjudged.forget(connection, answered)
+    return packages
+
+
+def owed_answers(engine: sa.Engine) -> list[str]:
+    """Return the data of the answers that are recorded as owed."""
+    with transaction(engine) as connection:
+        return unjudged.owed_answers(connection)
+
+
+def read_receipts(source: ReceiptSource, package_ids: Collection[UUID]) -> Mapping[UUID, str]:
+    """Return the receipts for the acceptance of those packages that have been signed."""
+    with reading(source.engine) as connection:
+        entries = entries_of(connection, package_ids)
+    accepted = [
+        entry
+        for entry in entries
+        if entry.leaf_index is not None
+        and parse_leaf(entry.leaf).event == Event.SUBMISSION_ACCEPTANCE.value
+    ]
+    return {
+        receipt.entry.package_id: str(receipt.proof)
+        for receipt in source.receipts(accepted)
+        if receipt.proof is not None
+    }
+
+
+def read_receipt(source: ReceiptSource, package_id: UUID, system_id: str) -> str | None:
+    """Return the receipt for the acceptance of a package; None if it has not been signed.
+
+    Raises:
+        AxisError: ``document.unknown``: this system sent no such package.
+    """
+    with reading(source.engine) as connection:
+        package = package_by_id(connection, package_id)
+    if package is None or package.system_id != system_id:
+        raise AxisError("document.unknown", name=str(package_id))
+    return read_receipts(source, [package_id]).get(package_id)

@@ -1,0 +1,111 @@
+"""Decides on one package: whether it is admitted, and which receivers it goes to. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+
+from axis.broker.notices import IntakeNotice
+from axis.delivery.admission.admit import NO_PARTS, Admission, Parts, admit
+from axis.delivery.admission.policy import OPEN, Policy
+from axis.delivery.changes import receivers_in
+from axis.directory.groups import NO_GROUPS, Groups
+from axis.directory.inheritance import inherited_codes, inherited_offices
+from axis.directory.snapshot import Directory
+from axis.envelope.errors import EnvelopeError
+from axis.envelope.limits import Limits
+from axis.envelope.types.registry import TypeRegistry
+from axis.envelope.values import DocumentEnvelope
+from axis.errors import AxisError, Refusal
+from axis.trust.inspection.inspect import Inspection
+from axis.trust.registry import Registry
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Reference:
+    """The data that packages are validated against; immutable, replaced as a whole on a change."""
+
+    directory: Directory
+    registry: Registry
+    limits: Limits
+    types: TypeRegistry = field(default_factory=TypeRegistry)
+    policy: Policy = OPEN
+    groups: Groups = NO_GROUPS
+    grace: timedelta = timedelta(0)  #: how long a closed office may still sign
+    blocked: frozenset[bytes] = frozenset()  #: SHA-256 of the files that an operator has blocked
+    is_upgraded: bool = False  #: the installation was in use before it inspected attachments
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ValidatedPackage:
+    """A package with its verdict: either an admission or a refusal."""
+
+    notice: IntakeNotice
+    inspection: Inspection | None  #: None where it could not be read
+    admission: Admission | None
+    refusal: Refusal | None
+    refused_before: str | None = None  #: the code, where the same bytes were refused before
+    #: of changes and statuses: the closed offices whose documents the sender receives
+    inherited: frozenset[str] = frozenset()
+    #: of changes and statuses: the offices behind each address that the package names
+    offices: Mapping[str, frozenset[str]] = field(default_factory=dict)
+
+
+def judge(
+    notice: IntakeNotice,
+    examined: Inspection | Refusal | None,
+    reference: Reference,
+    *,
+    now: datetime,
+    parts: Parts = NO_PARTS,
+) -> ValidatedPackage:
+    """Return the verdict on a package at the time ``now``.
+
+    Args:
+        notice: the intake notice of the package.
+        examined: the content of the package, or why it cannot be read; None if it was over the size
+            limit and was not kept.
+        reference: the data to validate against.
+        now: the time that validity periods are compared with.
+        parts: attachments that the sending system uploaded separately and the package refers to.
+    """
+    inspection: Inspection | None = None
+    try:
+        if examined is None:
+            raise EnvelopeError(
+                "envelope.too-large", limit=reference.limits.package_bytes, got=notice.size_bytes
+            )
+        if isinstance(examined, Refusal):
+            return ValidatedPackage(
+                notice=notice, inspection=None, admission=None, refusal=examined
+            )
+        inspection = examined
+        admission = admit(
+            inspection,
+            system_id=notice.system_id,
+            directory=reference.directory,
+            registry=reference.registry,
+            now=now,
+            types=reference.types,
+            policy=reference.policy,
+            grace=reference.grace,
+            groups=reference.groups,
+            parts=parts,
+        )
+    except AxisError as error:
+        return ValidatedPackage(
+            notice=notice, inspection=inspection, admission=None, refusal=error.refusal
+        )
+    judged = ValidatedPackage(
+        notice=notice, inspection=inspection, admission=admission, refusal=None
+    )
+    envelope, directory = admission.envelope, reference.directory
+    if not (envelope.is_change or envelope.is_status):
+        return judged
+    codes = receivers_in(envelope) if isinstance(envelope, DocumentEnvelope) else envelope.addresses
+    return replace(
+        judged,
+        inherited=inherited_offices(directory, admission.sender_office, now),
+        offices={code: inherited_codes(directory, code, now) for code in codes},
+    )

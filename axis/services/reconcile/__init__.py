@@ -1,1 +1,0 @@
-"""Compare the register of an office with the deliveries of the axis."""

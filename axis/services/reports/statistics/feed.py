@@ -1,0 +1,165 @@
+"""The statistics feed: hourly counts by office or level, as rows or CSV."""
+
+from __future__ import annotations
+
+import io
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from enum import StrEnum
+from itertools import chain
+from typing import Final
+
+import sqlalchemy as sa
+
+from axis.directory.snapshot import Directory
+from axis.directory.values import Office
+from axis.errors import AxisError
+from axis.formats.writing import write_csv
+from axis.store.directory import load_directory
+from axis.store.engine import transaction
+from axis.store.statistics import LONGEST, LONGEST_OF_ALL, Count, Span, counts, counts_by_level
+
+HOUR: Final = timedelta(hours=1)
+
+
+class By(StrEnum):
+    """What rows are grouped by, besides hour and message type."""
+
+    OFFICE = "office"
+    LEVEL = "level"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Row:
+    """One row of the feed; docs/integrate/statistics.md says what each column counts."""
+
+    hour: str  #: its begin, UTC
+    level: str  #: central, provincial, commune; empty where the office is not known
+    office: str  #: its code; empty by level
+    name: str
+    type: str  #: message type; empty where the package could not be read
+    sent: int
+    refused: int
+    came: int
+    express: int
+    confirmed: int
+    ended: int
+    waiting: int
+
+
+_NUMBERS: Final = ("sent", "refused", "came", "express", "confirmed", "ended", "waiting")
+COLUMNS: Final = ("hour", "level", "office", "name", "type", *_NUMBERS)
+
+
+def statistics(
+    engine: sa.Engine,
+    directory: Directory | None,
+    *,
+    since: datetime,
+    until: datetime,
+    by: By,
+    kind: str | None = None,
+    code: str | None = None,
+    at: datetime | None = None,
+) -> list[Row]:
+    """Return the rows of whole hours.
+
+    Args:
+        engine: the database.
+        directory: gives the codes, names and levels of offices; None: it is read.
+        since: begin of the first hour.
+        until: end of the last hour.
+        by: what rows are grouped by.
+        kind: one message type only.
+        code: only the office that has this code.
+        at: when it has the code; by default at the end of the last hour.
+
+    Raises:
+        OfficeUnknownError: no office has the code then.
+        AxisError: ``statistics.period``: more than 31 days, or more than two with rows for every
+            office.
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    if directory is None:
+        with transaction(engine) as connection:
+            directory = load_directory(connection)
+    at = at or until
+    office = directory.office_with(code, at) if code else None
+    is_summed = by is By.LEVEL or office is not None
+    longest = LONGEST if is_summed else LONGEST_OF_ALL
+    if not timedelta(0) < until - since <= longest + HOUR:
+        raise AxisError("statistics.period", days=longest.days)
+    with transaction(engine) as connection:
+        if by is By.LEVEL and office is None:
+            spans = _spans(directory, since, until)
+            hourly_counts = counts_by_level(connection, spans=spans, kind=kind)
+        else:
+            hourly_counts = counts(
+                connection,
+                since=since,
+                until=until,
+                kind=kind,
+                office_id=office.office_id if office else None,
+                code=code,  # refused packages are stored with the code only
+            )
+    return rows_of(hourly_counts, directory, by=by)
+
+
+def _spans(directory: Directory, since: datetime, until: datetime) -> list[Span]:
+    """Split the hours into spans without changes in the directory."""
+    hours = int((until - since) / HOUR)
+    periods = [directory.period(since + HOUR * (n + 1)) for n in range(hours)]
+    spans, begin = [], 0
+    for n in range(1, hours + 1):
+        if n == hours or periods[n] != periods[begin]:
+            spans.append((since + HOUR * begin, since + HOUR * n))
+            begin = n
+    return spans
+
+
+def rows_of(counts: Iterable[Count], directory: Directory, *, by: By) -> list[Row]:
+    """Convert counts to rows, with the code, name and level that each office had in that hour."""
+    sums: dict[tuple[str, str, str, str, str], dict[str, int]] = {}
+    shown: dict[tuple[str, int], Office | None] = {}  # cached while the directory does not change
+    hours: dict[datetime, tuple[str, int]] = {}
+    for count in counts:
+        at = count.hour + HOUR
+        if count.hour not in hours:
+            text = f"{count.hour.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
+            hours[count.hour] = (text, directory.period(at))
+        hour, period = hours[count.hour]
+        known = (count.office_id, period)
+        if count.level is None and known not in shown:
+            # A refused package is stored without office, only with the code in it.
+            office_found = directory.office(count.office_id, at) or directory.find(
+                count.office_id, at
+            )
+            shown[known] = office_found
+        office = shown.get(known)
+        level = count.level if count.level is not None else (office.level.value if office else "")
+        code, name = (office.code, office.name) if office else (count.office_id, "")
+        if by is By.LEVEL:
+            code = name = ""
+        key = (hour, level, code, name, count.type)
+        numbers = sums.setdefault(key, dict.fromkeys(_NUMBERS, 0))
+        for number in _NUMBERS:
+            numbers[number] += getattr(count, number)
+    return [
+        Row(hour=hour, level=level, office=code, name=name, type=kind, **numbers)
+        for (hour, level, code, name, kind), numbers in sorted(sums.items())
+    ]
+
+
+def as_csv(rows: Iterable[Row]) -> bytes:
+    """Return rows as CSV in UTF-8, the columns named in the first line."""
+    file = io.StringIO()
+    write_csv(file, chain([COLUMNS], ([getattr(row, name) for name in COLUMNS] for row in rows)))
+    return file.getvalue().encode()
+
+
+def whole_hours(since: datetime, until: datetime) -> tuple[datetime, datetime]:
+    """Extend a period to whole hours."""
+    begin = since.replace(minute=0, second=0, microsecond=0)
+    end = until.replace(minute=0, second=0, microsecond=0)
+    return begin, end if end == until and end > begin else end + timedelta(hours=1)

@@ -1,1 +1,0 @@
-"""Sign-in at the web console: accounts, passwords, one-time codes, OpenID and sessions."""

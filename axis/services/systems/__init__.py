@@ -1,0 +1,1 @@
+"""The eOffice systems: registration, credentials, webhooks, enrollment and reachability."""

@@ -1,0 +1,238 @@
+"""Issue, list and revoke what systems authenticate with: tokens, shared secrets, certificates.
+
+``days`` is how long a credential is valid. With ``rotate``, the earlier ones of the system end
+after ``[access] overlap_days``. APIs refuse a revoked credential within a second.
+"""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+import sqlalchemy as sa
+
+from axis.errors import AxisError
+from axis.services.installation.key_files import read_key_file
+from axis.settings import Settings
+from axis.store import access
+from axis.store.directory import directory_version
+from axis.store.engine import reading, transaction
+from axis.store.enrollment import enrollment_of_token
+from axis.store.errors import DatabaseUnavailableError
+from axis.store.systems import has_system, system_states
+from axis.store.trust import find_certificate, registry_version
+from axis.trust.access.credentials import Credentials
+from axis.trust.access.sealing import demand_strong, seal_secret
+from axis.trust.access.tokens import mint
+from axis.trust.access.values import ClientCertificate, Scope, SharedSecret, Term, Token
+
+#: While the database is unavailable, credentials that were read before are valid for this long.
+STALE_MOST_S: Final = 30.0
+
+
+class SystemCredentials(NamedTuple):
+    """The credentials and the states of all systems, as they were in the database at a time."""
+
+    versions: tuple[int, int, int]
+    credentials: Credentials
+    states: Mapping[str, str]
+    read_at: float  #: in seconds of a monotonic clock
+
+
+def load_credentials(
+    engine: sa.Engine, known: SystemCredentials | None, *, elapsed: float
+) -> SystemCredentials:
+    """Return the credentials that are valid now; ``elapsed`` is the monotonic clock's time.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached, and ``known`` is too old.
+    """
+    try:
+        with reading(engine) as connection:
+            versions = (
+                access.access_version(connection),
+                directory_version(connection),
+                registry_version(connection),
+            )
+            if known is not None and known.versions == versions:
+                return known._replace(read_at=elapsed)
+            credentials, states = access.load_credentials(connection), system_states(connection)
+            return SystemCredentials(versions, credentials, states, elapsed)
+    except DatabaseUnavailableError:
+        if known is None or elapsed - known.read_at > STALE_MOST_S:
+            raise
+        return known
+
+
+def issue_token(
+    engine: sa.Engine,
+    settings: Settings,
+    system_id: str,
+    *,
+    scopes: frozenset[Scope],
+    days: int | None,
+    rotate: bool,
+    note: str,
+    by: str,
+    now: datetime,
+) -> tuple[Token, str]:
+    """Return a new bearer token with its text, which is stored nowhere.
+
+    Raises:
+        AxisError: ``system.unknown``: there is no such system.
+    """
+    minted, lasts = mint(), timedelta(days=days or settings.access.token_days)
+    token = Token(
+        id=minted.id,
+        system_id=system_id,
+        digest=minted.digest,
+        scopes=scopes,
+        term=Term(created_at=now, expires_at=now + lasts),
+        note=note,
+        created_by=by,
+    )
+    with transaction(engine) as connection:
+        _demand_system(connection, system_id)
+        if rotate:
+            overlap = timedelta(days=settings.access.overlap_days)
+            access.end_tokens(connection, system_id, at=now + overlap)
+        access.add_token(connection, token)
+    return token, minted.text
+
+
+def list_tokens(engine: sa.Engine, system_id: str | None) -> list[Token]:
+    """Return the tokens of one system or of all, ended ones too, the oldest first."""
+    with transaction(engine) as connection:
+        return access.list_tokens(connection, system_id=system_id)
+
+
+def revoke_token(engine: sa.Engine, token_id: str, now: datetime) -> bool:
+    """End a token now; return False if it had ended before.
+
+    If an agent has just renewed it, the new one ends too: whoever has one of them has both.
+
+    Raises:
+        AxisError: ``access.unknown``: there is no such token.
+    """
+    with transaction(engine) as connection:
+        has_changed = access.revoke_token(connection, token_id, at=now)
+        enrollment = enrollment_of_token(connection, token_id) if has_changed else None
+        if enrollment is not None and enrollment.token_id:
+            access.revoke_token(connection, enrollment.token_id, at=now)
+        return has_changed
+
+
+def add_secret(
+    engine: sa.Engine,
+    settings: Settings,
+    system_id: str,
+    secret: bytes,
+    *,
+    days: int | None,
+    rotate: bool,
+    note: str,
+    by: str,
+    now: datetime,
+) -> SharedSecret:
+    """Store, encrypted, a secret with which a system signs its requests.
+
+    Raises:
+        AxisError: ``access.secret-weak``: the secret is too short.
+        AxisError: the key that encrypts it cannot be used.
+        AxisError: ``system.unknown``: there is no such system.
+    """
+    demand_strong(secret)
+    secret_id, key = secrets.token_hex(8), read_key_file(settings.path(settings.access.key))
+    record = SharedSecret(
+        id=secret_id,
+        system_id=system_id,
+        sealed=seal_secret(key, secret, secret_id=secret_id, system_id=system_id),
+        term=Term(created_at=now, expires_at=now + timedelta(days=days) if days else None),
+        note=note,
+        created_by=by,
+    )
+    with transaction(engine) as connection:
+        _demand_system(connection, system_id)
+        if rotate:
+            overlap = timedelta(days=settings.access.overlap_days)
+            access.end_secrets(connection, system_id, at=now + overlap)
+        access.add_secret(connection, record)
+    return record
+
+
+def list_secrets(engine: sa.Engine, system_id: str | None) -> list[SharedSecret]:
+    """Return the shared secrets of one system or of all, ended ones too, the oldest first."""
+    with transaction(engine) as connection:
+        return access.list_secrets(connection, system_id=system_id)
+
+
+def revoke_secret(engine: sa.Engine, secret_id: str, now: datetime) -> bool:
+    """End a shared secret now; return False if it had ended before.
+
+    Raises:
+        AxisError: ``access.unknown``: there is no such secret.
+    """
+    with transaction(engine) as connection:
+        return access.revoke_secret(connection, secret_id, at=now)
+
+
+def bind_client_certificate(
+    engine: sa.Engine,
+    system_id: str,
+    digest: str,
+    *,
+    scopes: frozenset[Scope],
+    days: int | None,
+    by: str,
+    now: datetime,
+) -> tuple[bytes, bool]:
+    """Let a system authenticate with the registered certificate whose SHA-256 starts so.
+
+    Return the whole SHA-256, and False if the system could do so before.
+
+    Raises:
+        AxisError: ``system.unknown``: there is no such system.
+        AxisError: ``certificate.not-found``: no certificate's SHA-256 starts so, or more than one
+            does.
+    """
+    with transaction(engine) as connection:
+        _demand_system(connection, system_id)
+        certificate = find_certificate(connection, digest)
+        expires_at = now + timedelta(days=days) if days else certificate.not_after
+        bound = ClientCertificate(
+            sha256=certificate.sha256,
+            system_id=system_id,
+            scopes=scopes,
+            term=Term(created_at=now, expires_at=expires_at),
+            created_by=by,
+        )
+        return certificate.sha256, access.bind_client_certificate(connection, bound)
+
+
+def list_client_certificates(engine: sa.Engine, system_id: str | None) -> list[ClientCertificate]:
+    """Return the certificates with which one system or any authenticates, ended ones too."""
+    with transaction(engine) as connection:
+        return access.list_client_certificates(connection, system_id=system_id)
+
+
+def release_client_certificate(
+    engine: sa.Engine, system_id: str, digest: str, now: datetime
+) -> tuple[bytes, bool]:
+    """Stop a system from authenticating with a certificate; offices may still sign with it.
+
+    Return the whole SHA-256, and False if the system could not do so anyway.
+
+    Raises:
+        AxisError: ``certificate.not-found``: no certificate's SHA-256 starts so, or more than one
+            does.
+    """
+    with transaction(engine) as connection:
+        sha256 = find_certificate(connection, digest).sha256
+        return sha256, access.release_client_certificate(connection, sha256, system_id, at=now)
+
+
+def _demand_system(connection: sa.Connection, system_id: str) -> None:
+    if not has_system(connection, system_id):
+        raise AxisError("system.unknown", system_id=system_id)

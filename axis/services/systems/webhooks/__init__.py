@@ -1,0 +1,1 @@
+"""Keys, signatures and requests of webhooks; :mod:`axis.workers.webhooks` sends them."""

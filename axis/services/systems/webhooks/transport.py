@@ -1,0 +1,200 @@
+"""Sends HTTPS requests to allowed addresses only, without redirects, with limits on time and size.
+
+The host name is resolved once, each address is checked, and the connection goes to a checked
+address, so a later DNS answer cannot change the target. TLS is verified for the host name.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import ipaddress
+import socket
+import ssl
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import Any, Final
+from urllib.parse import urlsplit
+
+import httpcore
+
+from axis.errors import AxisError
+from axis.services.systems.webhooks.notice import Signed
+
+Network = ipaddress.IPv4Network | ipaddress.IPv6Network
+
+CONNECT_S: Final = 5.0
+#: At most this much of a response is read; only its status matters.
+ANSWER_BYTES: Final = 64 * 1024
+URL_MOST: Final = 2000
+
+
+def demand_url(url: str) -> str:
+    """Return the URL if its form is allowed for a webhook; its host name is not resolved.
+
+    Raises:
+        AxisError: ``webhook.url``: the form is not allowed.
+    """
+    try:
+        parts = urlsplit(url)
+        port = parts.port
+    except ValueError as error:
+        raise AxisError("webhook.url", url=url[:200], reason="it is no address") from error
+    if parts.scheme != "https":
+        raise AxisError("webhook.url", url=url[:200], reason="it is not https")
+    if parts.username or parts.password or parts.fragment or not parts.hostname or port == 0:
+        raise AxisError("webhook.url", url=url[:200], reason="user, password, fragment or no host")
+    if not url.isascii() or not url.isprintable() or " " in url or len(url) > URL_MOST:
+        raise AxisError("webhook.url", url=url[:200], reason="letters that an address has not")
+    return url
+
+
+def is_allowed(address: str, allow: Sequence[Network]) -> bool:
+    """Tell whether requests may go to an IP address: it is public, or in an allowed network."""
+    parsed = ipaddress.ip_address(address)
+    mapped = getattr(parsed, "ipv4_mapped", None)
+    ip = mapped or parsed
+    if any(ip in network for network in allow if network.version == ip.version):
+        return True
+    # Addresses that embed an IPv4 address (6to4, Teredo, NAT64) could lead to an internal one.
+    carries = getattr(ip, "sixtofour", None) or getattr(ip, "teredo", None)
+    if carries or (ip.version == 6 and ip in _NAT64):
+        return False
+    return ip.is_global and not ip.is_multicast
+
+
+_NAT64: Final = ipaddress.ip_network("64:ff9b::/96")
+
+
+def networks_of(words: Iterable[str]) -> Sequence[Network]:
+    """Parse the networks in the settings.
+
+    Raises:
+        ValueError: one is not a network.
+    """
+    return [ipaddress.ip_network(word, strict=False) for word in words]
+
+
+class _Backend(httpcore.AsyncNetworkBackend):
+    """Opens connections only to addresses that were checked."""
+
+    def __init__(self, allow: Sequence[Network]) -> None:
+        self._inner = httpcore.AnyIOBackend()
+        self._allow = allow
+
+    async def connect_tcp(
+        self,
+        host: str,
+        port: int,
+        timeout: float | None = None,  # noqa: ASYNC109  the library's word
+        local_address: str | None = None,
+        socket_options: Any = None,
+    ) -> httpcore.AsyncNetworkStream:
+        """Open a connection.
+
+        Raises:
+            AxisError: ``webhook.address``: the host name resolves to an address that is not
+                allowed.
+        """
+        loop = asyncio.get_running_loop()
+        try:
+            async with asyncio.timeout(timeout):
+                infos = await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+        except (OSError, TimeoutError) as error:
+            raise httpcore.ConnectError(f"the name {host} leads nowhere") from error
+        addresses = list(dict.fromkeys(str(info[4][0]) for info in infos))
+        for address in addresses:
+            if not is_allowed(address, self._allow):
+                raise AxisError("webhook.address", host=host, got=address)
+        failure: Exception = httpcore.ConnectError(f"the name {host} leads nowhere")
+        for address in addresses:
+            try:
+                return await self._inner.connect_tcp(
+                    address, port, timeout, local_address, socket_options
+                )
+            except httpcore.ConnectError as error:
+                failure = error
+        raise failure
+
+    async def connect_unix_socket(
+        self,
+        path: str,
+        timeout: float | None = None,  # noqa: ASYNC109  the library's word
+        socket_options: Any = None,
+    ) -> httpcore.AsyncNetworkStream:
+        """Refuse: webhooks never use Unix sockets."""
+        del timeout, socket_options
+        raise httpcore.ConnectError(path)
+
+    async def sleep(self, seconds: float) -> None:
+        """Wait."""
+        await asyncio.sleep(seconds)
+
+
+class Reach:
+    """Sends signed requests to endpoints over a pool of connections."""
+
+    def __init__(self, *, allow: Iterable[str], timeout_s: float, ca: Path | None = None) -> None:
+        """Create the connection pool.
+
+        Args:
+            allow: networks that are allowed besides public addresses.
+            timeout_s: time-out for a whole request, in seconds.
+            ca: PEM file with certificate authorities, in addition to the system's.
+        """
+        context = ssl.create_default_context()
+        if ca is not None:
+            context.load_verify_locations(ca)
+        self._timeout_s = timeout_s
+        self._pool = httpcore.AsyncConnectionPool(
+            ssl_context=context,
+            max_connections=64,
+            max_keepalive_connections=16,
+            keepalive_expiry=30.0,
+            network_backend=_Backend(networks_of(allow)),
+        )
+
+    async def close(self) -> None:
+        """Close all connections."""
+        await self._pool.aclose()
+
+    async def push(self, request: Signed) -> int:
+        """Send a request; return the HTTP status, which is 2xx.
+
+        Raises:
+            AxisError: ``webhook.failed``: the endpoint did not accept it; redirects are not
+                followed.
+            AxisError: ``webhook.address``: the endpoint has an address that is not allowed.
+        """
+        bounds = {"connect": CONNECT_S, "read": self._timeout_s, "write": self._timeout_s}
+        try:
+            async with (
+                asyncio.timeout(self._timeout_s),
+                self._pool.stream(
+                    request.method,
+                    request.url,
+                    headers=[(name, value) for name, value in request.headers.items()],
+                    content=request.body,
+                    extensions={"timeout": bounds | {"pool": self._timeout_s}},
+                ) as response,
+            ):
+                status = int(response.status)
+                read = 0
+                async for piece in response.aiter_stream():
+                    read += len(piece)
+                    if read > ANSWER_BYTES:
+                        break
+        except TimeoutError as error:
+            raise self._failed(request, "no answer in time") from error
+        except (httpcore.NetworkError, httpcore.TimeoutException, httpcore.ProtocolError) as error:
+            reason = f"{type(error).__name__} {error}".strip()[:200]
+            raise self._failed(request, reason) from error
+        except (OSError, ssl.SSLError) as error:
+            raise self._failed(request, str(error)[:200]) from error
+        if not 200 <= status < 300:
+            raise self._failed(request, f"HTTP {status}")
+        return status
+
+    def _failed(self, request: Signed, reason: str) -> AxisError:
+        return AxisError(
+            "webhook.failed", url=request.url, reason=reason, timeout_s=int(self._timeout_s)
+        )

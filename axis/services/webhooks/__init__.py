@@ -1,1 +1,0 @@
-"""Keys, signatures and requests of webhooks; :mod:`axis.workers.courier` sends them."""

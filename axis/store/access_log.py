@@ -1,0 +1,117 @@
+"""Records of who looked at documents, and of who searched by what."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.store.tables.administrators import READING
+from axis.store.tables.delivery import DELIVERY, PACKAGE
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Reading:
+    """One look at a document, at a list of documents, or at the result of a search."""
+
+    id: UUID
+    at: datetime
+    who: str
+    action: str  #: a command such as ``trace``, or a page of the console such as ``/search``
+    package_id: UUID | None = None  #: None: a list or a search
+    criteria: str = ""  #: names of what was searched by, such as ``office since words``
+    words: str = ""  #: keyed digests of the searched words
+    why: str | None = None
+
+
+#: Built once: the console inserts a row for each page that shows documents.
+_INSERT = sa.insert(READING)
+
+
+def add_readings(connection: sa.Connection, readings: Sequence[Reading]) -> None:
+    """Record looks."""
+    names = Reading.__slots__
+    rows = [{name: getattr(reading, name) for name in names} for reading in readings]
+    connection.execute(_INSERT, rows)
+
+
+def list_readings(
+    connection: sa.Connection,
+    *,
+    package: sa.ColumnElement[bool] | None = None,
+    who: str | None = None,
+    since: datetime | None = None,
+    until: datetime | None = None,
+    only_searches: bool = False,
+    limit: int | None = None,
+) -> Iterator[Reading]:
+    """Yield looks from ``since`` to before ``until``, newest first.
+
+    Args:
+        connection: the transaction.
+        package: a condition on the package that was looked at.
+        who: only this account.
+        since: the first instant.
+        until: the end.
+        only_searches: only looks for which words were searched.
+        limit: at most so many.
+    """
+    c = READING.c
+    query = sa.select(READING).order_by(c.at.desc(), c.id).limit(limit)
+    if package is not None:
+        query = query.where(c.package_id.in_(sa.select(PACKAGE.c.id).where(package)))
+    if who is not None:
+        query = query.where(c.who == who)
+    if since is not None:
+        query = query.where(c.at >= since)
+    if until is not None:
+        query = query.where(c.at < until)
+    if only_searches:
+        query = query.where(c.words != "")
+    for row in connection.execute(query):
+        yield Reading(**row._asdict())
+
+
+def readings_between(
+    connection: sa.Connection, since: datetime, until: datetime
+) -> Iterator[Reading]:
+    """Yield the looks from ``since`` to before ``until``, in the order of the ledger's digest."""
+    c = READING.c
+    query = sa.select(READING).where(c.at >= since, c.at < until).order_by(c.at, c.id)
+    for row in connection.execute(query):
+        yield Reading(**row._asdict())
+
+
+def is_about(
+    package_ids: Collection[UUID], document_ids: Collection[str]
+) -> sa.ColumnElement[bool]:
+    """Return the condition that a package is one of these, or has one of these DocumentIds."""
+    return sa.or_(PACKAGE.c.id.in_(package_ids), PACKAGE.c.document_id.in_(document_ids))
+
+
+def first_reading(connection: sa.Connection) -> datetime | None:
+    """Return when the oldest recorded look was."""
+    found: datetime | None = connection.scalar(
+        sa.select(READING.c.at).order_by(READING.c.at).limit(1)
+    )
+    return found
+
+
+def count_readings(connection: sa.Connection, *, before: datetime) -> int:
+    """Return the number of looks before an instant."""
+    query = sa.select(sa.func.count()).select_from(READING).where(READING.c.at < before)
+    return connection.scalar(query) or 0
+
+
+def remove_readings(connection: sa.Connection, *, before: datetime) -> int:
+    """Delete the looks before an instant, and return how many there were."""
+    return connection.execute(sa.delete(READING).where(READING.c.at < before)).rowcount
+
+
+def packages_of_deliveries(connection: sa.Connection, delivery_ids: Collection[UUID]) -> set[UUID]:
+    """Return the packages that deliveries are about."""
+    query = sa.select(DELIVERY.c.package_id).where(DELIVERY.c.id.in_(delivery_ids))
+    return set(connection.scalars(query))

@@ -1,0 +1,369 @@
+"""Separately uploaded attachments: who uploaded them, which packages use them, which are unused.
+
+A system can refer only to parts that it uploaded itself, so guessing a digest gives no access.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Final
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.store.bulk import insert_rows, upsert
+from axis.store.tables.delivery import PACKAGE
+from axis.store.tables.delivery_tracking import BODY_PURGE
+from axis.store.tables.detached_attachments import PACKAGE_PART, PART, PART_UPLOAD
+
+#: Name of a digest in a signature → its column.
+_COLUMNS: Final = {"sha256": PART.c.digest, "sha384": PART.c.sha384, "sha512": PART.c.sha512}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PartRecord:
+    """An attachment that a system uploaded; its bytes are in the body store."""
+
+    system_id: str
+    digest: bytes  #: SHA-256 of the exact bytes (32 bytes)
+    size_bytes: int
+    received_at: datetime
+    sha384: bytes | None = None
+    sha512: bytes | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PackagePart:
+    """An attachment of an accepted package that was uploaded separately."""
+
+    package_id: UUID
+    content_id: str  #: without ``cid:``
+    position: int
+    name: str | None  #: as the envelope signs it; for people, never a path
+    content_type: str | None  #: as declared; unreliable
+    digest: bytes  #: SHA-256 of the exact bytes (32 bytes)
+    size_bytes: int
+
+
+def record_part(connection: sa.Connection, part: PartRecord) -> None:
+    """Record that a system uploaded a part; uploading it again renews its times."""
+    new = upsert(connection, PART).values(
+        system_id=part.system_id,
+        digest=part.digest,
+        size_bytes=part.size_bytes,
+        received_at=part.received_at,
+        used_at=part.received_at,
+        sha384=part.sha384,
+        sha512=part.sha512,
+    )
+    connection.execute(
+        new.on_conflict_do_update(
+            index_elements=["system_id", "digest"],
+            set_={
+                "received_at": new.excluded.received_at,
+                "used_at": new.excluded.used_at,
+                "sha384": sa.func.coalesce(new.excluded.sha384, PART.c.sha384),
+                "sha512": sa.func.coalesce(new.excluded.sha512, PART.c.sha512),
+                "ended_at": None,
+            },
+        )
+    )
+
+
+def parts_brought(
+    connection: sa.Connection,
+    system_id: str,
+    wanted: Collection[tuple[str, bytes]],
+    *,
+    now: datetime | None = None,
+) -> Mapping[tuple[str, bytes], PartRecord]:
+    """Return those of the wanted parts that this system uploaded, by digest name and digest.
+
+    Args:
+        connection: the transaction.
+        system_id: the system whose package refers to the parts.
+        wanted: names (``sha256``, ``sha384``, ``sha512``) and digests.
+        now: protects the found parts from clean-up for a while from this time on; None: no change.
+    """
+    found: dict[tuple[str, bytes], PartRecord] = {}
+    for name, column in _COLUMNS.items():
+        digests = [digest for kind, digest in wanted if kind == name]
+        if not digests:
+            continue
+        query = sa.select(PART).where(
+            PART.c.system_id == system_id, column.in_(digests), PART.c.ended_at.is_(None)
+        )
+        for row in connection.execute(query):
+            found[name, getattr(row, column.name)] = _record(row)
+    if found and now is not None:
+        connection.execute(
+            sa.update(PART)
+            .where(
+                PART.c.system_id == system_id,
+                PART.c.digest.in_({part.digest for part in found.values()}),
+                PART.c.ended_at.is_(None),
+            )
+            .values(used_at=now)
+        )
+    return found
+
+
+def waiting_bytes(connection: sa.Connection, system_id: str) -> int:
+    """Return the total size of a system's parts that no package refers to."""
+    query = sa.select(sa.func.coalesce(sa.func.sum(PART.c.size_bytes), 0)).where(
+        PART.c.system_id == system_id, PART.c.ended_at.is_(None), ~_is_named()
+    )
+    return int(connection.scalar(query) or 0)
+
+
+def add_package_parts(connection: sa.Connection, parts: Sequence[PackagePart]) -> None:
+    """Record the parts that accepted packages refer to."""
+    insert_rows(
+        connection,
+        PACKAGE_PART,
+        [{name: getattr(part, name) for name in PackagePart.__slots__} for part in parts],
+    )
+
+
+def parts_of_packages(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> Mapping[UUID, list[PackagePart]]:
+    """Return the parts of packages, in the order of their manifests."""
+    query = (
+        sa.select(PACKAGE_PART)
+        .where(PACKAGE_PART.c.package_id.in_(package_ids))
+        .order_by(PACKAGE_PART.c.package_id, PACKAGE_PART.c.position)
+    )
+    found: dict[UUID, list[PackagePart]] = {}
+    for row in connection.execute(query):
+        part = PackagePart(**row._asdict())
+        found.setdefault(part.package_id, []).append(part)
+    return found
+
+
+# --- clean-up --------------------------------------------------------------------------------
+
+
+def end_unneeded(connection: sa.Connection, *, before: datetime, now: datetime, limit: int) -> int:
+    """End the parts that no package refers to and that were not used since ``before``.
+
+    Packages can no longer refer to ended parts, and their files can be deleted. Return how many.
+    """
+    chosen = (
+        sa.select(PART.c.system_id, PART.c.digest)
+        .where(PART.c.ended_at.is_(None), PART.c.used_at < before, ~_is_named())
+        .order_by(PART.c.used_at)
+        .limit(limit)
+    )
+    rows = list(connection.execute(chosen))
+    for row in rows:
+        connection.execute(
+            sa.update(PART)
+            .where(
+                PART.c.system_id == row.system_id,
+                PART.c.digest == row.digest,
+                PART.c.used_at < before,
+            )
+            .values(ended_at=now)
+        )
+    return len(rows)
+
+
+def ended_parts(
+    connection: sa.Connection, *, after: tuple[str, bytes] | None, limit: int
+) -> list[tuple[str, bytes, bool]]:
+    """Return ended parts, each with whether another part or package has the same bytes."""
+    other = PART.alias("other")
+    query = (
+        sa.select(
+            PART.c.system_id,
+            PART.c.digest,
+            sa.or_(
+                sa.exists().where(
+                    other.c.digest == PART.c.digest,
+                    other.c.system_id != PART.c.system_id,
+                    other.c.ended_at.is_(None),
+                ),
+                sa.exists().where(PACKAGE.c.digest == PART.c.digest, ~_is_purged()),
+            ).label("needed"),
+        )
+        .where(PART.c.ended_at.is_not(None))
+        .order_by(PART.c.system_id, PART.c.digest)
+        .limit(limit)
+    )
+    if after is not None:
+        query = query.where(sa.tuple_(PART.c.system_id, PART.c.digest) > sa.tuple_(*after))
+    return [(row.system_id, row.digest, row.needed) for row in connection.execute(query)]
+
+
+def forget_part(connection: sa.Connection, system_id: str, digest: bytes) -> None:
+    """Delete the row of a part whose file is deleted, unless it was uploaded again meanwhile."""
+    connection.execute(
+        sa.delete(PART).where(
+            PART.c.system_id == system_id,
+            PART.c.digest == digest,
+            PART.c.ended_at.is_not(None),
+        )
+    )
+
+
+def package_parts_after(
+    connection: sa.Connection, last: tuple[UUID, str] | None, *, limit: int
+) -> list[PackagePart]:
+    """Return the parts of packages that were not purged, in the order of their keys."""
+    key = sa.tuple_(PACKAGE_PART.c.package_id, PACKAGE_PART.c.content_id)
+    purged = sa.exists().where(BODY_PURGE.c.package_id == PACKAGE_PART.c.package_id)
+    query = sa.select(PACKAGE_PART).where(~purged)
+    if last is not None:
+        bounds = (
+            sa.literal(last[0], PACKAGE_PART.c.package_id.type),
+            sa.literal(last[1], PACKAGE_PART.c.content_id.type),
+        )
+        query = query.where(key > sa.tuple_(*bounds))
+    query = query.order_by(PACKAGE_PART.c.package_id, PACKAGE_PART.c.content_id).limit(limit)
+    return [PackagePart(**row._asdict()) for row in connection.execute(query)]
+
+
+def _is_named() -> sa.ColumnElement[bool]:
+    """Return the condition that an unpurged package of the part's system refers to it."""
+    return (
+        sa.exists()
+        .where(PACKAGE_PART.c.digest == PART.c.digest)
+        .where(PACKAGE.c.id == PACKAGE_PART.c.package_id, PACKAGE.c.system_id == PART.c.system_id)
+        .where(~_is_purged())
+    )
+
+
+def _is_purged() -> sa.ColumnElement[bool]:
+    return sa.exists().where(BODY_PURGE.c.package_id == PACKAGE.c.id)
+
+
+def _record(row: sa.Row[Any]) -> PartRecord:
+    return PartRecord(**{name: getattr(row, name) for name in PartRecord.__slots__})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UploadRecord:
+    """An upload: resumable, or in one request."""
+
+    id: UUID
+    system_id: str
+    size_bytes: int | None  #: final size, if announced
+    digest: bytes | None  #: SHA-256, if announced
+    completed: bytes | None = None  #: SHA-256 of the bytes, once it is completed
+    created_at: datetime
+    touched_at: datetime
+    metadata: str | None = None  #: unchanged from the sender
+    reserved_bytes: int = 0
+    expires_at: datetime | None = None  #: of an upload in one request, whose process may die
+
+
+def lock_waiting(connection: sa.Connection, system_id: str) -> None:
+    """Let no other transaction reserve bytes for this system until this one ends."""
+    if connection.dialect.name == "postgresql":  # SQLite has one writer at a time
+        key = sa.func.hashtext(f"waiting bytes of {system_id}")
+        connection.execute(sa.select(sa.func.pg_advisory_xact_lock(key)))
+
+
+def reserved_bytes(
+    connection: sa.Connection, system_id: str, *, besides: UUID, now: datetime
+) -> int:
+    """Return what a system's unfinished uploads have reserved, besides one of them."""
+    c = PART_UPLOAD.c
+    query = sa.select(sa.func.coalesce(sa.func.sum(c.reserved_bytes), 0)).where(
+        c.system_id == system_id,
+        c.completed.is_(None),
+        c.id != besides,
+        sa.or_(c.expires_at.is_(None), c.expires_at > now),
+    )
+    return int(connection.scalar(query) or 0)
+
+
+def reserve_bytes(
+    connection: sa.Connection, upload_id: UUID, size_bytes: int, *, expires_at: datetime | None
+) -> None:
+    """Record how many bytes an upload has reserved."""
+    connection.execute(
+        sa.update(PART_UPLOAD)
+        .where(PART_UPLOAD.c.id == upload_id)
+        .values(reserved_bytes=size_bytes, expires_at=expires_at)
+    )
+
+
+def forget_expired_uploads(connection: sa.Connection, system_id: str, *, now: datetime) -> None:
+    """Delete the rows of requests whose process has died."""
+    expired = sa.and_(PART_UPLOAD.c.system_id == system_id, PART_UPLOAD.c.expires_at <= now)
+    connection.execute(sa.delete(PART_UPLOAD).where(expired))
+
+
+def add_upload(connection: sa.Connection, upload: UploadRecord) -> None:
+    """Insert a new upload."""
+    values = {name: getattr(upload, name) for name in UploadRecord.__slots__}
+    connection.execute(sa.insert(PART_UPLOAD).values(values))
+
+
+def upload_of(connection: sa.Connection, upload_id: UUID, system_id: str) -> UploadRecord | None:
+    """Return an upload of a system; None if this system has no such upload."""
+    query = sa.select(PART_UPLOAD).where(
+        PART_UPLOAD.c.id == upload_id, PART_UPLOAD.c.system_id == system_id
+    )
+    row = connection.execute(query).first()
+    return UploadRecord(**row._asdict()) if row else None
+
+
+def count_uploads(connection: sa.Connection, system_id: str) -> int:
+    """Return the number of unfinished resumable uploads of a system."""
+    query = sa.select(sa.func.count()).where(
+        PART_UPLOAD.c.system_id == system_id,
+        PART_UPLOAD.c.completed.is_(None),
+        PART_UPLOAD.c.expires_at.is_(None),
+    )
+    return int(connection.scalar(query) or 0)
+
+
+def set_upload_size(connection: sa.Connection, upload_id: UUID, size_bytes: int) -> bool:
+    """Record the final size of an upload; return False if another size was announced before."""
+    announced = PART_UPLOAD.c.size_bytes
+    done = connection.execute(
+        sa.update(PART_UPLOAD)
+        .where(PART_UPLOAD.c.id == upload_id)
+        .where(announced.is_(None) | (announced == size_bytes))
+        .values(size_bytes=size_bytes)
+    )
+    return done.rowcount == 1
+
+
+def touch_upload(connection: sa.Connection, upload_id: UUID, *, at: datetime) -> None:
+    """Record that bytes were added."""
+    connection.execute(
+        sa.update(PART_UPLOAD).where(PART_UPLOAD.c.id == upload_id).values(touched_at=at)
+    )
+
+
+def mark_completed(
+    connection: sa.Connection, upload_id: UUID, digest: bytes, *, at: datetime
+) -> None:
+    """Record the digest of a completed upload."""
+    connection.execute(
+        sa.update(PART_UPLOAD)
+        .where(PART_UPLOAD.c.id == upload_id)
+        .values(completed=digest, touched_at=at)
+    )
+
+
+def forget_upload(connection: sa.Connection, upload_id: UUID) -> None:
+    """Delete the row of an upload."""
+    connection.execute(sa.delete(PART_UPLOAD).where(PART_UPLOAD.c.id == upload_id))
+
+
+def idle_uploads(connection: sa.Connection, *, before: datetime, limit: int) -> list[UUID]:
+    """Return uploads to which nothing was added since ``before``."""
+    query = (
+        sa.select(PART_UPLOAD.c.id)
+        .where(PART_UPLOAD.c.touched_at < before)
+        .order_by(PART_UPLOAD.c.touched_at)
+        .limit(limit)
+    )
+    return list(connection.scalars(query))

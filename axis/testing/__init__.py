@@ -1,1 +1,0 @@
-"""Private servers, load and faults for ``axis demo``, ``axis bench`` and ``axis chaos``."""

@@ -1,0 +1,135 @@
+"""Inspect one untrusted package: parse the envelope, then verify the signature.
+
+Whether the sender is authorised is checked later, by :mod:`axis.delivery.admission`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import msgspec
+
+from axis.envelope.errors import EnvelopeError
+from axis.envelope.limits import Limits
+from axis.envelope.package import EDXML_ONLY, ParsedPackage, Steps, Types, finish, parse_steps
+from axis.envelope.screening import ScreenedAttachment, screen_package
+from axis.envelope.tree import parse_tree
+from axis.envelope.values import Envelope, Message
+from axis.errors import AxisError
+from axis.trust.errors import UnsignedError
+from axis.trust.legacy import unsigned, verify_legacy
+from axis.trust.second_verifier import compare
+from axis.trust.values import VerifiedSignature
+from axis.trust.verify import verify_steps
+
+
+class Inspection(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """A valid envelope, with its verified signature or the reason why it is invalid."""
+
+    envelope: Envelope
+    signature: VerifiedSignature | AxisError
+    #: the signature by legacy rules, if it fails the strict ones
+    weak: VerifiedSignature | None = None
+    attachments: tuple[ScreenedAttachment, ...] = ()  #: those inside the package
+
+    def verified(self) -> VerifiedSignature:
+        """Return the verified signature.
+
+        Raises:
+            AxisError: there is no valid signature, for this reason.
+        """
+        if isinstance(self.signature, AxisError):
+            raise self.signature
+        return self.signature
+
+
+def inspect(
+    body: bytes, *, limits: Limits, second_opinion: bool, types: Types = EDXML_ONLY
+) -> Inspection:
+    """Inspect the exact bytes of one package; ``types`` reads messages of other types.
+
+    Raises:
+        AxisError: the envelope is invalid (fault INPUT), with the position.
+    """
+    return finish(_steps(body, limits, second_opinion, types))
+
+
+def inspect_all(
+    bodies: Sequence[bytes], *, limits: Limits, second_opinion: bool, types: Types = EDXML_ONLY
+) -> list[Inspection | AxisError]:
+    """Inspect packages; return for each what :func:`inspect` returns or raises.
+
+    Each step is done for all packages before the next one. Its code then stays in the processor's
+    cache, which saves a third of the time for small packages; keep their sum below some MiB.
+    """
+    results: list[Inspection | AxisError] = [AxisError()] * len(bodies)
+    working = [
+        (place, _steps(body, limits, second_opinion, types)) for place, body in enumerate(bodies)
+    ]
+    while working:
+        paused = []
+        for place, steps in working:
+            try:
+                next(steps)
+            except StopIteration as end:
+                results[place] = end.value
+            except AxisError as error:
+                results[place] = error
+            else:
+                paused.append((place, steps))
+        working = paused
+    return results
+
+
+def _steps(body: bytes, limits: Limits, second_opinion: bool, types: Types) -> Steps[Inspection]:
+    # 1. The envelope: limits, tree, schema, fields, rules. Errors that the sender can fix are
+    #    reported before the signature is checked.
+    try:
+        package = yield from parse_steps(body, limits, lean=True, types=types)
+    except EnvelopeError as error:
+        if error.document_id is not None:  # so that the corrected package is found beside it
+            error.facts["document_id"] = error.document_id
+        raise
+    yield
+    # 2. The signature, on the same tree that the fields were read from.
+    signature: VerifiedSignature | AxisError
+    try:
+        signature, forms = yield from verify_steps(package.tree, skeleton=package.skeleton)
+        yield
+        if second_opinion and package.skeleton is not None:
+            compare(package.skeleton, signature, forms)
+    except AxisError as error:
+        signature = error
+    # 3. The signature by legacy rules; admission decides whether that is sufficient.
+    #    Other types than edXML's own are new, so no legacy system signs them weakly.
+    weak = None
+    if isinstance(signature, AxisError) and not isinstance(package.envelope, Message):
+        try:
+            weak = _weak(body, package)
+        except AxisError as error:
+            signature = _choose_cause(signature, error)
+    yield
+    # 4. The attachments, for executable content.
+    return Inspection(
+        envelope=package.envelope,
+        signature=signature,
+        weak=weak,
+        attachments=screen_package(package),
+    )
+
+
+def _weak(body: bytes, package: ParsedPackage) -> VerifiedSignature:
+    try:
+        # The legacy rules use other canonicalizations, so they need the whole tree.
+        return verify_legacy(parse_tree(body) if package.skeleton else package.tree)
+    except UnsignedError:
+        return unsigned()
+
+
+def _choose_cause(strict: AxisError, legacy: AxisError) -> AxisError:
+    """Return the error that explains why a signature fails both the strict and the legacy rules."""
+    if isinstance(strict, UnsignedError):  # it is in the namespace of edXML
+        return legacy
+    is_legacy_form = strict.code in {"signature.canonicalization", "signature.algorithm"}
+    is_broken = legacy.code in {"signature.value-mismatch", "signature.digest-mismatch"}
+    return legacy if is_legacy_form and is_broken else strict

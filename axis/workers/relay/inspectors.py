@@ -1,0 +1,125 @@
+"""Examines packages in parallel, in separate processes or, if none are configured, in this one.
+
+Urgent packages have one process and some threads reserved, so that they never wait behind a
+circular to every commune or many large documents.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from types import TracebackType
+from typing import Self, TypeVar
+
+from axis.envelope.limits import Limits
+from axis.envelope.package import EDXML_ONLY, Types
+from axis.errors import AxisError, Refusal
+from axis.trust.inspection.inspect import Inspection, inspect_all
+from axis.workers.relay.isolation import Budget, Pool
+
+log = logging.getLogger(__name__)
+
+T = TypeVar("T")
+R = TypeVar("R")
+
+
+class Examiners:
+    """A pool of examining processes, and the threads that feed them.
+
+    Args:
+        processes: how many, in addition to the one for urgent packages. With 0, packages are
+            examined in this process, and a package that crashes its examiner crashes the relay.
+        limits: size and shape limits of a package.
+        second_opinion: verify each signature with two implementations.
+        budget: time and memory for examining one package; applies to separate processes only.
+    """
+
+    def __init__(
+        self,
+        *,
+        processes: int,
+        limits: Limits,
+        second_opinion: bool,
+        budget: Budget | None = None,
+    ) -> None:
+        self._limits = limits
+        self._second_opinion = second_opinion
+        self._pool: Pool | None = None
+        self._threads: dict[bool, ThreadPoolExecutor] = {}
+        if processes:
+            self._pool = Pool(
+                workers=processes + 1,
+                limits=limits,
+                second_opinion=second_opinion,
+                budget=budget,
+                kept=1,
+            )
+            # One thread more than processes: it reads the next bodies while all processes work.
+            self._threads = {
+                urgent: ThreadPoolExecutor(processes + 1, thread_name_prefix=name)
+                for urgent, name in ((False, "examine"), (True, "examine-urgent"))
+            }
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self,
+        _kind: type[BaseException] | None,
+        _error: BaseException | None,
+        _trace: TracebackType | None,
+    ) -> None:
+        self.close()
+
+    def examine(
+        self, bodies: Sequence[bytes], types: Types = EDXML_ONLY, *, urgent: bool = False
+    ) -> list[Inspection | Refusal]:
+        """Return the content of each package, or the refusal if it cannot be read.
+
+        Args:
+            bodies: the packages.
+            types: parsers for message types beyond edXML's own.
+            urgent: may use the process that is reserved for urgent packages.
+
+        Raises:
+            AxisError: ``examine.unavailable``: no process can be started now (fault OUTAGE).
+        """
+        if self._pool is not None:
+            return self._pool.submit_many(bodies, types, urgent=urgent)
+        return self._examine_here(bodies, types)
+
+    def warm(self, types: Types) -> None:
+        """Start the processes, so that the first packages do not wait for them.
+
+        Raises:
+            AxisError: ``examine.unavailable``: a process cannot be started now (fault OUTAGE).
+        """
+        if self._pool is not None:
+            self._pool.warm(types)
+
+    def each(self, work: Callable[[T], R], items: Sequence[T], *, urgent: bool = False) -> list[R]:
+        """Apply ``work`` to each item, in parallel threads; return the results in order."""
+        if not self._threads or len(items) == 1:
+            return [work(item) for item in items]
+        return list(self._threads[urgent].map(work, items))
+
+    def close(self) -> None:
+        """Stop the processes and threads."""
+        if self._pool is not None:
+            self._pool.close()
+        for threads in self._threads.values():
+            threads.shutdown()
+
+    def _examine_here(self, bodies: Sequence[bytes], types: Types) -> list[Inspection | Refusal]:
+        try:
+            results = inspect_all(
+                bodies, limits=self._limits, second_opinion=self._second_opinion, types=types
+            )
+        except Exception:
+            # A bug that one package triggers must not stop the others.
+            if len(bodies) > 1:
+                return [self._examine_here([body], types)[0] for body in bodies]
+            log.exception("a package could not be examined")
+            results = [AxisError()]
+        return [result.refusal if isinstance(result, AxisError) else result for result in results]

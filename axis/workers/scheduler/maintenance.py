@@ -1,0 +1,123 @@
+"""Fetches revocation lists and OCSP responses, and removes unused attachments.
+
+This runs beside the scheduler's rounds, because a slow responder must not delay reminders. A failed
+fetch raises an alarm, which ends when a fetch succeeds; until it expires, the last list or response
+stays in use.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from datetime import datetime, timedelta
+from typing import Final
+
+import sqlalchemy as sa
+
+from axis.errors import Refusal
+from axis.services.attachments.cleanup import Collected, collect
+from axis.services.certificates import revocation
+from axis.services.certificates.trust_source import open_trust_source
+from axis.settings import Settings
+from axis.store.alarms import alarms, end_alarms, raise_alarm
+from axis.store.bodies import open_bodies
+from axis.store.engine import transaction
+
+log = logging.getLogger(__name__)
+
+#: How often OCSP responses that are due are fetched. Real responses last only a few hours, and a
+#: newly registered certificate cannot sign until it has one.
+OCSP_EVERY_S: Final = 60.0
+_NO_RESPONSE: Final = "certificate.answer-not-fetched"
+
+
+class Upkeep:
+    """Periodic maintenance that may take a long time."""
+
+    def __init__(
+        self, *, engine: sa.Engine, settings: Settings, clock: Callable[[], datetime]
+    ) -> None:
+        self.engine = engine
+        self.settings = settings
+        self.clock = clock
+        self._trust = open_trust_source(engine, settings)
+        #: For each certificate without a good response: the last delay (s) and the next attempt.
+        self._retries: dict[bytes, tuple[float, datetime]] = {}
+
+    def round(self) -> None:
+        """Do the hourly maintenance once; the next round repeats what fails.
+
+        Raises:
+            DatabaseUnavailableError: the database cannot be reached.
+        """
+        self.fetch_revocation_lists()
+        revocation.delete_expired(self._trust, self.settings, now=self.clock())
+        self.collect()
+
+    def fetch_revocation_lists(self) -> int:
+        """Fetch the revocation lists named in the settings; return how many were stored."""
+        if not self.settings.trust.crl_urls:
+            return 0
+        results = list(revocation.fetch_crls(self._trust, self.settings, now=self.clock()))
+        failed = {result.url: result.refusal for result in results if result.refusal is not None}
+        fetched = [result.url for result in results if result.refusal is None]
+        self._update_alarms("certificate.list-not-fetched", failed, fetched)
+        return sum(result.outcome == "taken" for result in results)
+
+    def fetch_ocsp_answers(self) -> int:
+        """Fetch the OCSP responses that are due; return how many certificates were queried.
+
+        After a failure the delay for that certificate doubles, up to ``[trust] fetch_every_s``.
+        """
+        if not self.settings.trust.ocsp_urls:
+            return 0
+        now = self.clock()
+        waiting = {sha256 for sha256, (_, at) in self._retries.items() if now < at}
+        results = revocation.fetch_ocsp_responses(
+            self._trust,
+            self.settings,
+            revocation.list_certificates_in_use(self._trust, now=now, only_due=True),
+            skip=waiting.__contains__,
+            clock=self.clock,
+        )
+        for result in results:
+            delay_s, _ = self._retries.pop(result.sha256, (OCSP_EVERY_S / 2, now))
+            if result.outcome in ("failed", "revoked"):
+                delay_s = min(2 * delay_s, self.settings.trust.fetch_every_s)
+                self._retries[result.sha256] = delay_s, now + timedelta(seconds=delay_s)
+            if result.outcome == "revoked":
+                log.warning("a certificate was revoked", extra={"sha256": result.sha256.hex()})
+        failed = {
+            _name(result.sha256): result.refusal for result in results if result.refusal is not None
+        }
+        # An alarm also ends if another process fetched the response, or none is needed any more.
+        with transaction(self.engine) as connection:
+            raised = {alarm.subject for alarm in alarms(connection) if alarm.code == _NO_RESPONSE}
+        ended = raised - failed.keys() - set(map(_name, waiting))
+        self._update_alarms(_NO_RESPONSE, failed, sorted(ended))
+        return sum(result.outcome != "fresh" for result in results)
+
+    def collect(self) -> Collected:
+        """Remove attachments that no package refers to, and abandoned uploads."""
+        return collect(
+            self.engine,
+            open_bodies(self.settings),
+            self.settings.parts,
+            now=self.clock(),
+        )
+
+    def _update_alarms(self, code: str, failed: dict[str, Refusal], fetched: list[str]) -> None:
+        now = self.clock()
+        with transaction(self.engine) as connection:
+            for subject, refusal in failed.items():
+                raise_alarm(connection, refusal, subject, at=now)
+            end_alarms(connection, code, fetched, at=now)
+        for subject, refusal in failed.items():
+            log.error(
+                "alarm",
+                extra={"code": refusal.code, "subject": subject, "facts": dict(refusal.facts)},
+            )
+
+
+def _name(sha256: bytes) -> str:
+    return f"sha256:{sha256.hex()}"

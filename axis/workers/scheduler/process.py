@@ -1,0 +1,240 @@
+"""The scheduler process: one active instance does what is due in rounds, the others stand by.
+
+The parts of a round are independent: while RabbitMQ is unavailable, deliveries still expire.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
+from datetime import UTC, datetime
+from typing import Final
+
+import sqlalchemy as sa
+
+from axis.broker.connection import connected, open_channel
+from axis.broker.errors import BusUnavailableError, UnsafeQueueError
+from axis.broker.outage import pause
+from axis.broker.publisher import Publisher
+from axis.broker.topology import declare_system_queues, declare_topology
+from axis.delivery.workdays import Workdays
+from axis.errors import AxisError
+from axis.ledger.entry import Sealer
+from axis.ledger.errors import NotaryBusyError
+from axis.operations.alerts.watch import Watch
+from axis.services.accounts.access_log_days import close_days
+from axis.services.attachments.inspection.quarantine import apply_recent_blocks
+from axis.services.attachments.inspection.signatures import SignatureChecker
+from axis.services.certificates.trust_source import open_trust_source
+from axis.services.deliveries.due import Due
+from axis.services.deliveries.notification import Notifier, systems_to_notify
+from axis.services.installation.resources import open_bodies, open_sealer
+from axis.services.packages.pending import LOOK_EVERY, Resubmission
+from axis.services.systems.connection_checks import send_due_checks
+from axis.settings import Settings
+from axis.store.engine import open_engine, transaction
+from axis.store.errors import DatabaseUnavailableError
+from axis.store.lock import hold_lock
+from axis.store.systems import queued_systems
+from axis.workers.process import run_until_signal
+from axis.workers.scheduler.indexing import Follower
+from axis.workers.scheduler.maintenance import OCSP_EVERY_S, Upkeep
+from axis.workers.scheduler.reports import ReportScheduler
+
+log = logging.getLogger(__name__)
+
+_STANDBY_S: Final = 2.0  #: how often a standby tries to get the lock
+_FIRST_WATCH_S: Final = 10.0  #: before the first checks, so that the other processes have started
+
+
+class Clock:
+    """The scheduler."""
+
+    def __init__(
+        self,
+        engine: sa.Engine,
+        settings: Settings,
+        sealer: Sealer,
+        *,
+        clock: Callable[[], datetime] = lambda: datetime.now(UTC),
+    ) -> None:
+        self._engine = engine
+        self._settings = settings
+        self._sealer = sealer
+        self._clock = clock
+        days = Workdays.of(settings.workdays)
+        self._due = Due(
+            engine=engine, settings=settings.clock, sealer=sealer, clock=clock, days=days
+        )
+        self._resubmission = Resubmission(engine=engine, amqp=settings.amqp, clock=clock)
+        self._rounds = 0
+        self._declared: frozenset[str] = frozenset()  #: systems whose queues were declared
+
+    async def run(self, stop: asyncio.Event) -> None:
+        """Work while holding the scheduler's lock, else stand by for it, until ``stop`` is set."""
+        while not stop.is_set():
+            try:
+                with hold_lock(self._engine, "clock") as lock:
+                    async with self._slow_work():
+                        while not stop.is_set():
+                            await self.round()
+                            await pause(stop, self._settings.clock.interval_s)
+                            await asyncio.to_thread(lock.check)
+            except NotaryBusyError:
+                await pause(stop, _STANDBY_S)
+            except DatabaseUnavailableError as error:
+                log.warning("waiting for the database", extra={"facts": dict(error.facts)})
+                await pause(stop, _STANDBY_S)
+
+    @asynccontextmanager
+    async def _slow_work(self) -> AsyncIterator[None]:
+        """Run the slow tasks beside the rounds, while this process is the scheduler."""
+        settings = self._settings
+        upkeep = Upkeep(engine=self._engine, settings=settings, clock=self._clock)
+        follower = Follower(engine=self._engine, clock=self._clock)
+        reports = ReportScheduler(engine=self._engine, settings=settings, clock=self._clock)
+
+        checker = SignatureChecker(
+            engine=self._engine,
+            settings=settings,
+            bodies=open_bodies(settings),
+            trust=open_trust_source(self._engine, settings),
+            clock=self._clock,
+        )
+
+        async def check_attachments() -> None:
+            await asyncio.to_thread(
+                apply_recent_blocks, self._engine, self._sealer, now=self._clock()
+            )
+            while await asyncio.to_thread(checker.check_next, self._sealer):
+                pass
+
+        async def maintain() -> None:
+            await asyncio.to_thread(close_days, self._engine, self._sealer, now=self._clock())
+            await asyncio.to_thread(upkeep.round)
+
+        async def fetch_responses() -> None:
+            await asyncio.to_thread(upkeep.fetch_ocsp_answers)
+
+        async def index_and_count() -> None:
+            await asyncio.to_thread(follower.round)
+
+        async def write_reports() -> None:
+            # After an outage there is much to catch up on; the pause leaves time for other tasks.
+            while await asyncio.to_thread(reports.round):  # noqa: ASYNC110  nothing is waited for
+                await asyncio.sleep(1)
+
+        works = [
+            _repeat("upkeep", maintain, every_s=settings.trust.fetch_every_s),
+            _repeat(
+                "OCSP", fetch_responses, every_s=min(OCSP_EVERY_S, settings.trust.fetch_every_s)
+            ),
+            _repeat("search and counts", index_and_count, every_s=settings.clock.interval_s),
+            _repeat("attachments", check_attachments, every_s=settings.attachments.every_s),
+            _repeat("reports", write_reports, every_s=settings.reports.every_s),
+        ]
+        if settings.alerts.every_s > 0:
+            watch = Watch(self._engine, settings, clock=self._clock)
+            first_s = min(settings.alerts.every_s, _FIRST_WATCH_S)
+            works.append(
+                _repeat("alerts", watch.round, every_s=settings.alerts.every_s, first_s=first_s)
+            )
+        tasks = [asyncio.create_task(work) for work in works]
+        try:
+            yield
+        finally:
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
+            await asyncio.to_thread(checker.close)
+
+    async def round(self) -> None:
+        """Do everything that is due now, once.
+
+        Raises:
+            DatabaseUnavailableError: the next round does the rest.
+        """
+        await asyncio.to_thread(self._due.round)
+        await asyncio.to_thread(
+            send_due_checks, self._engine, self._settings.clock, now=self._clock()
+        )
+        try:
+            await self._resubmission.round()
+            await self.notify()
+        except BusUnavailableError as error:
+            log.warning("waiting for RabbitMQ", extra={"facts": dict(error.facts)})
+        except UnsafeQueueError as error:  # the work in the database is done already
+            log.error("RabbitMQ is unsafe", extra={"facts": dict(error.facts)})
+
+    async def notify(self) -> int:
+        """Publish the notices that systems' queues lack; return how many were published.
+
+        Connects to RabbitMQ only if notices are due or queues may be missing: those of a new
+        system, and every few rounds any that were lost.
+
+        Raises:
+            BusUnavailableError: RabbitMQ cannot be reached.
+            DatabaseUnavailableError: the database cannot be reached.
+        """
+        systems, is_due = await asyncio.to_thread(self._queued)
+        self._rounds += 1
+        is_declared = systems <= self._declared and self._rounds % LOOK_EVERY
+        if not systems or (is_declared and not is_due):
+            return 0
+        async with self._notifier(systems) as notifier:
+            self._declared = systems
+            return await notifier.round(systems)
+
+    def _queued(self) -> tuple[frozenset[str], bool]:
+        """Return the systems that are notified through queues, and whether any notice is due."""
+        with transaction(self._engine) as connection:
+            systems = queued_systems(connection)
+            return systems, bool(
+                systems
+                and systems_to_notify(
+                    connection, systems, settings=self._settings.clock, now=self._clock()
+                )
+            )
+
+    @asynccontextmanager
+    async def _notifier(self, systems: frozenset[str]) -> AsyncIterator[Notifier]:
+        amqp = self._settings.amqp
+        async with connected(amqp.url, name="axis clock") as connection:
+            channel = await open_channel(connection, confirms=True)
+            await declare_topology(channel)
+            await declare_system_queues(channel, sorted(systems))
+            yield Notifier(
+                engine=self._engine,
+                publisher=Publisher(
+                    channel, window=amqp.publish_window, timeout_s=amqp.publish_timeout_s
+                ),
+                channel=channel,
+                sealer=self._sealer,
+                settings=self._settings.clock,
+                clock=self._clock,
+            )
+
+
+def work(settings: Settings) -> None:
+    """Run the scheduler in this process until SIGTERM or SIGINT."""
+    clock = Clock(open_engine(settings.database_url), settings, open_sealer(settings))
+    run_until_signal(clock.run)
+
+
+async def _repeat(
+    name: str, work: Callable[[], Awaitable[object]], *, every_s: float, first_s: float = 0.0
+) -> None:
+    """Do some work at an interval, first after ``first_s`` seconds; what fails is repeated."""
+    await asyncio.sleep(first_s)
+    while True:
+        try:
+            await work()
+        except AxisError as error:
+            extra = {"task": name, "code": error.code, "facts": dict(error.facts)}
+            log.warning("a task is put off", extra=extra)
+        except Exception:
+            # The boundary: a mistake here must not end what is due otherwise.
+            log.exception("a task failed", extra={"task": name})
+        await asyncio.sleep(every_s)

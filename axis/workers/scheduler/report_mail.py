@@ -1,0 +1,56 @@
+"""Mail a report file to the recipients in the schedule."""
+
+from __future__ import annotations
+
+import socket
+from email.message import EmailMessage
+from email.utils import format_datetime
+from pathlib import Path
+from typing import Final
+
+from axis.errors import AxisError
+from axis.operations.alerts.send import Sender
+from axis.services.reports.rendering import Form
+from axis.services.reports.schedule import Entry
+from axis.settings import Settings
+from axis.store.reports import ReportFile
+
+_TYPES: Final = {
+    Form.JSON: ("application", "jsonl"),
+    Form.CSV: ("text", "csv"),
+    Form.HTML: ("text", "html"),
+    Form.PDF: ("application", "pdf"),
+    Form.XLSX: ("application", "vnd.openxmlformats-officedocument.spreadsheetml.sheet"),
+}
+
+
+def mail_file(file: ReportFile, entry: Entry, settings: Settings) -> None:
+    """Send a file through the mail server of ``[alerts]``; a repeated mail has the same Message-ID.
+
+    Raises:
+        AxisError: ``report.file-unwritable``: the file no longer exists.
+        AxisError: ``alert.mail-unsent``: the mail server refused it, or none is configured.
+        AxisError: the password file cannot be used.
+    """
+    alerts, path = settings.alerts, Path(file.path)
+    try:
+        content = path.read_bytes()
+    except OSError as error:
+        raise AxisError(
+            "report.file-unwritable", path=file.path, reason=error.strerror or str(error)
+        ) from error
+    sender = alerts.mail_from or f"axis@{socket.getfqdn()}"
+    say = entry.lang == "vi"
+    mail = EmailMessage()
+    mail["From"] = sender
+    mail["To"] = ", ".join(entry.mail_to)
+    mail["Subject"] = f"{'Báo cáo' if say else 'Report'} {entry.name} {file.period}"
+    mail["Date"] = format_datetime(file.written_at)
+    mail["Message-ID"] = (
+        f"<report-{file.name}-{file.period}-{file.form}@{sender.rpartition('@')[2] or 'axis'}>"
+    )
+    mail["Auto-Submitted"] = "auto-generated"  # RFC 3834: suppresses automatic replies
+    mail.set_content(f"{path.name}\nSHA-256 {file.digest.hex()}\n")
+    maintype, subtype = _TYPES[Form(file.form)]
+    mail.add_attachment(content, maintype=maintype, subtype=subtype, filename=path.name)
+    Sender(settings).hand_over(mail)

@@ -1,0 +1,105 @@
+"""The processes that make up an axis, by name."""
+
+from __future__ import annotations
+
+import signal
+import threading
+from collections.abc import Callable
+from functools import partial
+from multiprocessing.synchronize import Event
+from typing import Protocol
+
+from sqlalchemy import Engine
+
+from axis.errors import AxisError
+from axis.settings import Settings
+
+
+class AdapterProcesses(Protocol):
+    """The processes of the protocol adapters, which ``axis`` must not import."""
+
+    def serve_gateway(self, settings: Settings, listening: Event | None = None) -> None:
+        """Run the HTTP APIs."""
+
+    def check_gateway_address(self, settings: Settings) -> None:
+        """Raise ``gateway.address`` if the HTTP APIs cannot listen on their address."""
+
+    def serve_hub(self, settings: Settings) -> None:
+        """Run the AMQP API."""
+
+    def serve_peers(self, settings: Settings) -> None:
+        """Run the links to other axes."""
+
+
+def serve_notary(settings: Settings) -> None:
+    """Run the notary in this process until SIGTERM or SIGINT."""
+    from axis.store.engine import open_engine
+    from axis.workers.notary.process import run
+
+    stop = threading.Event()
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda *_: stop.set())
+    run(open_engine(settings.database_url), settings, stop)
+
+
+def serve_courier(settings: Settings) -> None:
+    """Run the courier in this process until SIGTERM or SIGINT."""
+    from axis.workers.webhooks.process import work
+
+    work(settings)
+
+
+def serve_metrics(settings: Settings) -> None:
+    """Serve metrics to Prometheus in this process until SIGTERM or SIGINT."""
+    from axis.workers.serve.metrics import work
+
+    work(settings)
+
+
+def processes_of(
+    settings: Settings, adapters: AdapterProcesses, *, listening: Event | None = None
+) -> dict[str, Callable[[Settings], None]]:
+    """Return the processes of a whole axis, by name; the gateway sets ``listening`` when ready."""
+    from axis.workers.relay.run import work
+    from axis.workers.scheduler.process import work as serve_clock
+
+    targets: dict[str, Callable[[Settings], None]] = {
+        "notary": serve_notary,
+        "clock": serve_clock,
+        "gateway": partial(adapters.serve_gateway, listening=listening),
+        "hub": adapters.serve_hub,
+    }
+    if settings.metrics.port:
+        targets["metrics"] = serve_metrics
+    targets |= processes_on_demand(settings, adapters)
+    for number in range(settings.relay.workers):
+        targets[f"relay-{number}"] = work
+    return targets
+
+
+def processes_on_demand(
+    settings: Settings, adapters: AdapterProcesses, engine: Engine | None = None
+) -> dict[str, Callable[[Settings], None]]:
+    """Return the optional processes for which the database has work now, by name.
+
+    Returns none if the database cannot be reached. Whoever asks often gives an ``engine``, which
+    keeps its connection.
+    """
+    from axis.store.engine import open_engine, transaction
+    from axis.store.peers import peers
+    from axis.store.webhooks import list_webhooks
+
+    database = engine or open_engine(settings.database_url)
+    targets: dict[str, Callable[[Settings], None]] = {}
+    try:
+        with transaction(database) as connection:
+            if peers(connection):
+                targets["peers"] = adapters.serve_peers
+            if list_webhooks(connection):
+                targets["courier"] = serve_courier
+    except AxisError:
+        return {}  # tried again at the next call
+    finally:
+        if engine is None:
+            database.dispose()
+    return targets

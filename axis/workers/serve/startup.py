@@ -1,0 +1,138 @@
+"""Start a process of the axis: wait for unavailable servers, and refuse unsafe settings.
+
+An unavailable server usually comes back by itself, so the process logs it once and waits. A setting
+under which accepted data could be lost needs a person: the process names it and exits.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Final
+
+from axis.broker.connection import connected, open_channel
+from axis.broker.errors import BusUnavailableError
+from axis.broker.topology import declare_topology
+from axis.errors import Refusal
+from axis.formats.sanitizing import one_line
+from axis.metrics import begin_counting
+from axis.settings import Settings
+from axis.store.bodies.errors import BodyStoreFullError
+from axis.store.bodies.opening import check_bodies
+from axis.store.engine import check_durability, open_engine
+from axis.store.errors import DatabaseUnavailableError
+from axis.store.migrate import check
+from axis.tracing import begin_tracing
+from axis.workers.process import keep_files_private
+from axis.workers.serve.logs import begin_logging
+
+_FIRST_S: Final = 0.5
+_MOST_S: Final = 10.0
+#: Not a wait for RabbitMQ: every process does that later, and meanwhile does its other work.
+_ASK_S: Final = 5.0
+
+
+def begin(
+    settings: Settings,
+    process: str,
+    *,
+    sleep: Callable[[float], None] = time.sleep,
+) -> None:
+    """Wait until this process can start working.
+
+    Args:
+        settings: of the installation.
+        process: its name in the log.
+        sleep: waits between two attempts.
+
+    Raises:
+        SchemaOutdatedError: the database schema is of another version.
+        AxisError: ``store.unsafe``: a commit could be lost.
+        UnsafeQueueError: an existing queue could lose messages.
+        AxisError: ``body.store-unsafe``: the body store ignores conditional writes, or is used
+            without TLS.
+        AxisError: it cannot be opened.
+        AxisError: ``settings.invalid``: the settings of the log are wrong.
+        AxisError: ``telemetry.absent``: traces are asked for, and the library is not installed.
+    """
+    keep_files_private()
+    begin_logging(settings.logs, process)
+    if settings.metrics.port:
+        begin_counting(settings.path(settings.metrics.folder), process)
+    if settings.telemetry.endpoint:
+        begin_tracing(settings.telemetry.endpoint, process)
+    await_database(settings, process, sleep=sleep)
+    with suppress(BodyStoreFullError):  # unavailable; whoever needs it reports that when it is used
+        check_bodies(settings)
+    with suppress(BusUnavailableError, TimeoutError):
+        asyncio.run(check_queues(settings))
+
+
+async def check_queues(settings: Settings) -> None:
+    """Check that no queue of RabbitMQ could lose messages, and declare missing queues.
+
+    Raises:
+        UnsafeQueueError: a queue could lose messages.
+        BusUnavailableError, TimeoutError: RabbitMQ is unavailable.
+    """
+    async with (
+        asyncio.timeout(_ASK_S),
+        connected(settings.amqp.url, name="axis, looks at the queues") as connection,
+    ):
+        await declare_topology(await open_channel(connection, confirms=False))
+
+
+def await_database(
+    settings: Settings,
+    process: str,
+    *,
+    tables: bool = True,
+    sleep: Callable[[float], None] = time.sleep,
+) -> None:
+    """Wait until the database answers, and check that it is safe; logs once that it is unavailable.
+
+    Args:
+        settings: of the installation.
+        process: the name of this process in the log.
+        tables: whether the schema must be of this version.
+        sleep: waits between two attempts.
+
+    Raises:
+        SchemaOutdatedError: the database schema is of another version.
+        AxisError: ``store.unsafe``: a commit could be lost.
+    """
+    engine = open_engine(settings.database_url)
+    pause_s, waits = _FIRST_S, False
+    try:
+        while True:
+            try:
+                check_durability(engine)
+                if tables:
+                    check(engine)
+            except DatabaseUnavailableError as error:
+                if not waits:
+                    _say(process, "waits", error.refusal)
+                waits = True
+                sleep(pause_s)
+                pause_s = min(pause_s * 2, _MOST_S)
+            else:
+                break
+    finally:
+        engine.dispose()
+    if waits:
+        sys.stderr.write(f"axis {process}: the database answers, work begins\n")
+        sys.stderr.flush()
+
+
+def say_refusal(process: str, refusal: Refusal) -> None:
+    """Log on one line why a process exits."""
+    _say(process, "does not start", refusal)
+
+
+def _say(process: str, what: str, refusal: Refusal) -> None:
+    text = f"{refusal.code}: {refusal.text()} → {refusal.hint()}"
+    sys.stderr.write(one_line(f"axis {process} {what}: {text}") + "\n")
+    sys.stderr.flush()

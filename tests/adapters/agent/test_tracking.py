@@ -1,0 +1,138 @@
+"""Staff learn what becomes of a document after the axis has accepted it."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from click.testing import CliRunner
+
+from adapters.client import Delivery
+from axis.delivery.states import Event
+from axis.delivery.transitions import move
+from axis.envelope.package import parse
+from axis.envelope.values import DocumentEnvelope, StaffInfo, StatusEnvelope
+from axis.store.deliveries import lock_deliveries, save_deliveries
+from axis.store.engine import transaction
+from cli import axis as command
+from tests.adapters.agent.commands import UNSERVED
+from tests.adapters.agent.outbox_files import WHOLE, text_of
+from tests.support.agent import FORM, Office, is_done
+from tests.support.documents import H41
+from tests.support.running_axis import Running
+
+
+def send_letter(office: Office, form: str = FORM) -> None:
+    office.drop("a.pdf", WHOLE)
+    office.drop("a.toml", form)
+    office.send(until=lambda: bool(office.names("sent")) and not office.names("outbox"))
+
+
+def track(office: Office, *, hours: int = 0) -> int:
+    with office.agent.open_tracker() as tracker:
+        return tracker.check(datetime.now(UTC) + timedelta(hours=hours))
+
+
+def list_codes(office: Office) -> list[str]:
+    listed = CliRunner().invoke(command, ["agent", "list", "--folder", str(office.home), "--json"])
+    return [json.loads(line)["code"] for line in listed.stdout.splitlines()]
+
+
+def find_waiting(world: Running, system: str) -> Delivery:
+    with world.client(system) as client:
+        (delivery,) = client.waiting().items
+    return delivery
+
+
+def end_delivery(world: Running, delivery: Delivery, event: Event) -> None:
+    """Take the step that the scheduler or an operator takes."""
+    with transaction(world.axis.engine) as connection:
+        (locked,) = lock_deliveries(connection, [delivery.delivery_id]).values()
+        moved = move(locked, event, sealer=world.axis.sealer, now=datetime.now(UTC))
+        save_deliveries(connection, [moved.delivery])
+
+
+def test_a_refusal_reaches_the_clerk_and_the_letter_can_be_sent_again(
+    sender: Office, world: Running
+) -> None:
+    send_letter(sender)
+    assert [track(sender), track(sender)] == [1, 0]
+    assert (sender.names("rejected"), list_codes(sender)) == ([], [])
+    with world.client("nghean") as client:
+        client.refuse(find_waiting(world, "nghean"), "tệp hỏng")
+    assert [track(sender), track(sender)] == [1, 0]
+    assert "tệp hỏng" in text_of(sender, "rejected/*/ly-do.txt")
+    assert "tệp hỏng" in text_of(sender, "sent/*/ket-qua.txt")
+    assert list_codes(sender) == ["agent.not-delivered"]
+
+    shutil.rmtree(sender.only("rejected"))  # the clerk has dealt with it
+    track(sender, hours=2)
+    assert (sender.names("rejected"), list_codes(sender)) == ([], [])
+    shutil.copytree(sender.only("sent"), sender.home / "outbox/again")
+    sender.send(until=lambda: not sender.names("outbox"))
+    assert find_waiting(world, "nghean").sign == "7816/VPCP-TTĐT"
+
+
+@pytest.mark.parametrize("event", [Event.EXPIRE, Event.GIVE_UP])
+def test_a_delivery_that_ends_is_reported_until_it_is_confirmed_after_all(
+    sender: Office, world: Running, event: Event
+) -> None:
+    send_letter(sender)
+    shutil.rmtree(sender.only("sent"))  # the clerk has filed it elsewhere
+    delivery = find_waiting(world, "nghean")
+    with world.client("nghean") as client:
+        client.fetch(delivery)
+        end_delivery(world, delivery, event)
+        track(sender)
+        assert "agent.not-delivered" in text_of(sender, "rejected/*/ly-do.txt")
+        client.confirm(delivery)
+    track(sender, hours=2)
+    assert (sender.names("rejected"), list_codes(sender)) == ([], [])
+    assert track(sender, hours=4) == 0
+
+
+def test_a_held_delivery_is_shown_but_is_no_failure(sender: Office) -> None:
+    send_letter(sender, FORM.replace(H41, UNSERVED))
+    before = text_of(sender, "sent/*/ket-qua.txt")
+    track(sender)
+    assert text_of(sender, "sent/*/ket-qua.txt") != before
+    assert (sender.names("rejected"), list_codes(sender)) == ([], ["agent.delivery-blocked"])
+
+
+def test_letters_and_statuses_have_the_elements_that_existing_receivers_read(
+    sender: Office, receiver: Office, world: Running
+) -> None:
+    for office in (sender, receiver):
+        with office.agent.open_tracker() as tracker:
+            tracker.refresh_office_name()
+    send_letter(sender)
+    receiver.take(until=lambda: is_done(receiver))
+    body = (receiver.only("inbox") / "goi-tin.edxml").read_bytes()
+    letter = parse(body).envelope
+    assert isinstance(letter, DocumentEnvelope)
+    assert b"OtherInfo>" in body
+    assert letter.business.staff_info == StaffInfo()
+    with world.client("vpcp") as client:
+        receiver.send(until=lambda: bool(client.waiting().items))
+        status = client.fetch(find_waiting(world, "vpcp")).envelope
+        for envelope in (letter, status):
+            office_name = client.office(envelope.sender.organ_id)["office"]["name"]
+            assert envelope.sender.organ_name == office_name
+    assert isinstance(status, StatusEnvelope)
+    assert status.staff_info == StaffInfo()
+
+
+def test_a_status_that_is_not_delivered_is_reported_to_its_author(
+    sender: Office, receiver: Office, world: Running
+) -> None:
+    send_letter(sender)
+    receiver.take(until=lambda: is_done(receiver))
+    (receiver.only("inbox") / "03.txt").write_text("")
+    receiver.send(until=(receiver.only("inbox") / "trang-thai-03-da-gui.txt").exists)
+    with world.client("vpcp") as client:
+        for delivery in client.waiting().items:  # the automatic 01 too
+            client.refuse(delivery, "không đọc được")
+    track(receiver)
+    assert "trang-thai 03" in receiver.only("rejected").name

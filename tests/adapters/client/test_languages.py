@@ -1,0 +1,228 @@
+"""Builds the client packages, and runs the programs of their pages with a real axis."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import threading
+import venv
+from collections.abc import Iterator, Sequence
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import ClassVar
+from urllib.parse import urlsplit
+
+import pytest
+from msgspec import structs
+
+from axis.ledger.note import parse_verifier_key
+from axis.ledger.receipt import verify_receipt
+from tests.adapters.client.unreliable_proxy import BadLine
+from tests.support.client_programs import (
+    QUICK_JAVA,
+    command,
+    demand_php,
+    install_javascript,
+    run,
+    write_programs,
+)
+from tests.support.documents import G22, document, package
+from tests.support.installation import Installation
+from tests.support.paths import CHECKOUT
+from tests.support.ports import REFUSING
+from tests.support.running_axis import Running, running, write_key_of
+
+A80 = "000.00.00.A80"
+PROGRAMS = Path(__file__).parent / "programs"
+MIB = 1024 * 1024
+#: The path under which the axis is published; the other tests of the client use none.
+PREFIX = "/truc"
+
+
+@pytest.fixture
+def world(axis: Installation) -> Iterator[Running]:
+    gateway = structs.replace(axis.settings.gateway, url=f"https://truc.example.vn{PREFIX}/")
+    axis.settings = structs.replace(axis.settings, gateway=gateway)
+    with running(axis) as found:
+        yield found
+
+
+class Later(BaseHTTPRequestHandler):
+    """A server that is busy: first for a moment, then for an hour. It takes no package."""
+
+    waits: ClassVar[list[str]] = []
+
+    def do_GET(self) -> None:
+        self.refuse(429, "http.rate", {"Retry-After": self.waits.pop(0)})
+
+    def do_POST(self) -> None:
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.refuse(413, "http.body-too-large", {})
+
+    def refuse(self, status: int, code: str, headers: dict[str, str]) -> None:
+        body = json.dumps({"code": code, "title": "no", "hint": "see the code"}).encode()
+        self.send_response(status)
+        for name, value in (headers | {"Content-Length": str(len(body))}).items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_: object) -> None:
+        return
+
+
+@pytest.fixture
+def busy() -> Iterator[str]:
+    Later.waits = ["0", "3600"]
+    server = ThreadingHTTPServer(("127.0.0.1", 0), Later)
+    thread = threading.Thread(target=server.serve_forever)
+    thread.start()
+    yield f"http://127.0.0.1:{server.server_port}"
+    server.shutdown()
+    thread.join()
+    server.server_close()
+
+
+def prepare(world: Running, folder: Path) -> Path:
+    """Write what ``clients/practice.sh`` writes; two offices of one system write to each other."""
+    files = folder / "var" / "practice"
+    files.mkdir(parents=True)
+    (folder / "clients").symlink_to(CHECKOUT / "clients")
+    write_key_of(world, files, G22, "sender")
+    write_key_of(world, files, A80, "receiver")
+    shutil.copytree(world.anchors, files / "ca")
+    (files / "axis.vkey").write_text(f"{world.log_key}\n")
+    (files / "token.txt").write_text(f"{world.tokens['vpcp']}\n")
+    (files / "attachment.txt").write_bytes(os.urandom(6 * MIB))
+    for number, name in enumerate(("first", "second", "third"), 1):
+        (files / f"{name}.edxml").write_bytes(package(document(number, to=(A80,))))
+    (files / "wrong.edxml").write_bytes(package(document(4, to=("000.99.99.X99",))))
+    return files
+
+
+def journey(world: Running, busy: str, folder: Path, program: Sequence[str], line: BadLine) -> None:
+    """Run all programs of a language, and compare what they did with what the axis knows."""
+    files = folder / "var" / "practice"
+    refusing = f"http://127.0.0.1:{REFUSING}"
+    said = run([*program, world.url, busy, refusing], folder)
+    said = re.sub(r"\[ '(.*?)' \]", r"[\1]", said).splitlines()  # as Node.js prints a list
+    assert said[0] == f"1/VPCP-TTĐT accepted [{A80} routed]"
+    taken = [text for text in said if text.startswith("document ")]
+    assert [text.rpartition(" with ")[2] for text in taken] == ["[]", "[1]"]
+    assert f"2/VPCP-TTĐT accepted [{A80} confirmed 01]" in said
+    assert f"resumed 3/VPCP-TTĐT accepted [{A80} recalled]" in said
+    assert [text for text in said if "error" in text] == [
+        f"error {code} with a next step"
+        for code in (
+            "client.unreachable",
+            "recipient.unknown",
+            "access.denied",
+            "http.rate",
+            "signature.not-signable",
+            "client.plain-http",
+        )
+    ]
+    assert said[-1] == "left 0"
+    assert Later.waits == []
+    assert line.cut == 1
+    assert {path.partition("/v1/")[0] for path in line.paths} == {PREFIX}
+    # The bytes that came are those that were sent, and a large attachment came apart from them.
+    inbox = {file.name: file.read_bytes() for file in (files / "inbox").iterdir()}
+    with world.client("vpcp") as client:
+        sent = {submission.sha256: submission for submission in client.sent()}
+    packages = [body for name, body in inbox.items() if name.endswith(".edxml")]
+    assert len(packages) >= 2  # some clients go on with the statuses that come meanwhile
+    assert {world.axis.bodies.read(bytes.fromhex(digest)) for digest in sent} >= set(packages)
+    assert (files / "attachment.txt").read_bytes() in inbox.values()
+    statuses = [digest for digest, submission in sent.items() if submission.kind == "status"]
+    for digest in statuses:
+        status = world.axis.bodies.read(bytes.fromhex(digest))
+        assert b"OrganName>" in status
+        assert b"StaffInfo" in status
+    assert statuses
+    key = parse_verifier_key(world.log_key)
+    proofs = [verify_receipt(file.read_bytes(), key) for file in files.glob("*.tlog-proof")]
+    assert len(proofs) >= 3
+
+
+def test_the_python_client_installs_without_the_axis_and_does_all_that_its_page_says(
+    world: Running, busy: str, tmp_path: Path
+) -> None:
+    page = CHECKOUT / "clients/python/README.md"
+    prepare(world, tmp_path)
+    home = tmp_path / "var/python"
+    venv.create(home, with_pip=False, symlinks=True)  # the pip of the tests does as well
+    python = home / "bin/python"
+    pip = [sys.executable, "-m", "pip", "--python", python, "--disable-pip-version-check"]
+    install = command(page, "var/python/bin/pip install")[1:]
+    once = ["--no-compile", "--retries=0", "--timeout=20", "-c", CHECKOUT / "constraints.txt"]
+    got = subprocess.run(
+        [*pip, *install, *once], cwd=tmp_path, capture_output=True, text=True, check=False
+    )
+    if got.returncode:
+        assert "No matching distribution" in got.stderr, got.stderr
+        pytest.skip(f"no package index can be reached: {got.stderr.strip()[-200:]}")
+    packages = home / f"lib/python{sys.version_info[0]}.{sys.version_info[1]}/site-packages"
+    assert len(list(packages.glob("*.dist-info"))) < 15
+    assert sum(file.stat().st_size for file in packages.rglob("*") if file.is_file()) < 40 * MIB
+    shutil.copy(PROGRAMS / "bad_days.py", tmp_path)
+    with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
+        write_programs(page, "python", r"`(\w+\.py)`", line.url + PREFIX, tmp_path)
+        journey(world, busy, tmp_path, [str(python), "-E", "bad_days.py"], line)
+
+
+def test_the_java_client_does_all_that_its_page_says(
+    world: Running, busy: str, tmp_path: Path
+) -> None:
+    if shutil.which("java") is None or shutil.which("javac") is None:
+        pytest.skip("there is no JDK on this machine")
+    page = CHECKOUT / "clients/java/README.md"
+    prepare(world, tmp_path)
+    with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
+        write_programs(page, "java", r"`(\w+\.java)`", line.url + PREFIX, tmp_path)
+        also = ["AllCalls.java", PROGRAMS / "BadDays.java"]
+        strict = ["--release", "8", "-Xlint:all,-options", "-Werror"]
+        run([*command(page, "javac"), *also, *strict], tmp_path)
+        journey(world, busy, tmp_path, [*QUICK_JAVA, "-cp", "var/java", "BadDays"], line)
+
+
+def test_the_javascript_client_does_all_that_its_page_says(
+    world: Running, busy: str, tmp_path: Path
+) -> None:
+    page = CHECKOUT / "clients/javascript/README.md"
+    prepare(world, tmp_path)
+    install_javascript(tmp_path)
+    shutil.copy(PROGRAMS / "bad-days.mjs", tmp_path / "var")
+    with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
+        write_programs(page, "js", r"`(var/[\w-]+\.mjs)`", line.url + PREFIX, tmp_path)
+        journey(world, busy, tmp_path, ["node", "var/bad-days.mjs"], line)
+
+
+def test_the_php_client_does_all_that_its_page_says(
+    world: Running, busy: str, tmp_path: Path
+) -> None:
+    demand_php(tmp_path)
+    prepare(world, tmp_path)
+    shutil.copy(PROGRAMS / "bad-days.php", tmp_path)
+    with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
+        page = CHECKOUT / "clients/php/README.md"
+        write_programs(page, "php", r"`([\w-]+\.php)`", line.url + PREFIX, tmp_path)
+        journey(world, busy, tmp_path, ["php", "bad-days.php"], line)
+
+
+def test_the_dotnet_client_does_all_that_its_page_says(
+    world: Running, busy: str, tmp_path: Path
+) -> None:
+    if shutil.which("mcs") is None or shutil.which("mono") is None:
+        pytest.skip("Mono and its compiler are not on this machine")
+    page = CHECKOUT / "clients/dotnet/README.md"
+    prepare(world, tmp_path)
+    with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
+        write_programs(page, "csharp", r"`(\w+\.cs)`", line.url + PREFIX, tmp_path)
+        also = ["AllCalls.cs", PROGRAMS / "BadDays.cs", "-main:BadDays", "-warnaserror"]
+        run([*command(page, "mcs"), *also], tmp_path)
+        journey(world, busy, tmp_path, ["mono", "var/first.exe"], line)

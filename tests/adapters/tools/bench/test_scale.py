@@ -1,0 +1,56 @@
+"""``axis bench scale``: results agree with measurements, and the page with the results."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from click.testing import CliRunner
+
+from adapters.tools.bench.scale import (
+    NATION_PER_MONTH,
+    Load,
+    checks,
+    limits,
+    markdown,
+    most_per_month,
+    need,
+)
+from cli import axis
+from tests.support.paths import CHECKOUT
+
+
+def test_calculated_values_agree_with_measurements() -> None:
+    for name, says, measured in checks():
+        assert 0.75 < says / measured < 1.25, name
+
+
+def test_a_hundred_times_the_traffic_needs_a_hundred_times_the_resources() -> None:
+    nation, hundredfold = (need(Load(per_month=NATION_PER_MONTH * times)) for times in (1, 100))
+    for name in ("entries_per_year", "bodies_tb_per_year", "network_mb_per_s_busy"):
+        assert hundredfold[name] == pytest.approx(100 * nation[name])
+    assert (
+        hundredfold["queues"] == nation["queues"]
+    )  # depends on the number of systems, not on the traffic
+    assert hundredfold["machines_axis"] >= nation["machines_axis"] >= 2
+
+
+def test_the_first_limit_is_fully_used_at_the_maximum_load() -> None:
+    name, most = most_per_month(Load(per_month=NATION_PER_MONTH))
+    used = limits(Load(per_month=most))
+    assert used[name] == pytest.approx(1.0)
+    assert max(used.values()) == used[name]
+
+
+def test_the_page_has_the_calculated_tables() -> None:
+    page = (CHECKOUT / "docs" / "operate" / "capacity.md").read_text()
+    needs, limits_, *_ = markdown().strip().split("\n\n")
+    assert needs in page
+    assert limits_ in page
+
+
+def test_the_command_calculates_for_any_traffic() -> None:
+    done = CliRunner().invoke(axis, ["bench", "scale", "--month", "1000000", "--json"])
+    assert done.exit_code == 0, done.output
+    assert json.loads(done.stdout)["packages_per_day"] == 32258
+    assert "PostgreSQL" in CliRunner().invoke(axis, ["bench", "scale"]).output

@@ -1,0 +1,28 @@
+"""The model as package-wide fixtures; each test undoes its changes."""
+
+import logging
+
+import pytest
+
+from adapters.tools.chaos.model.running import RunningWorld
+from adapters.tools.chaos.model.world import World
+
+
+@pytest.fixture(scope="package")
+def world():
+    with World() as built:
+        yield built
+
+
+@pytest.fixture(scope="package")
+def running():
+    with RunningWorld() as built:
+        yield built
+
+
+@pytest.fixture(autouse=True)
+def _without_logs():
+    """Disable logging: the model causes thousands of errors on purpose."""
+    logging.disable(logging.CRITICAL)
+    yield
+    logging.disable(logging.NOTSET)

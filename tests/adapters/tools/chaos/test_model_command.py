@@ -1,0 +1,26 @@
+"""``axis chaos model`` exits 0 if all invariants hold, else 1 with the history of events."""
+
+import json
+
+from click.testing import CliRunner
+
+from axis.services.packages import commit
+from cli import axis
+
+
+def test_a_walk_that_keeps_every_promise_exits_0():
+    done = CliRunner().invoke(axis, ["chaos", "model", "--seed", "1", "--length", "5"])
+    assert (done.exit_code, done.stdout) == (0, "")
+
+
+def test_a_walk_that_breaks_a_promise_exits_1_and_prints_its_history(monkeypatch):
+    def dies(*_args, **_words):
+        raise ValueError("a mistake of the relay")
+
+    monkeypatch.setattr(commit, "_commit_once", dies)
+    done = CliRunner().invoke(axis, ["chaos", "model", "--seed", "1", "--length", "8"])
+    assert done.exit_code == 1
+    (report,) = map(json.loads, done.stdout.splitlines())
+    assert report["promise"] == "whoever hands something over gets a verdict"
+    assert report["seed"] == 1
+    assert len(report["history"]) == 1

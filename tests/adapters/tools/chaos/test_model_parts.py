@@ -1,0 +1,57 @@
+"""Parts of the model: undo, equal states, simulated time, shortening a history."""
+
+import asyncio
+
+import pytest
+
+from adapters.tools.chaos.model.country import NATION
+from adapters.tools.chaos.model.events import EVENTS
+from adapters.tools.chaos.model.loop import SimulatedLoop
+from adapters.tools.chaos.model.shrinking import shorten
+from adapters.tools.chaos.model.steps import happen
+
+
+def test_what_happened_after_a_mark_is_undone(world):
+    before = world.state()
+    world.mark()
+    assert not happen(world, EVENTS["send the circular"])
+    world.mark()
+    assert not happen(world, EVENTS["the town's system fetches"])
+    assert len(world.situation.given) == 1
+    world.undo()
+    assert not world.situation.given
+    assert len(world.records(NATION).deliveries) == 2
+    world.undo()
+    assert world.state() == before
+    assert not world.records(NATION).packages
+
+
+def test_orders_with_the_same_result_are_one_state(world):
+    states = []
+    takes = ["the town's system fetches", "the city's system fetches"]
+    for order in (takes, takes[::-1]):
+        world.mark()
+        for name in ["send the circular", *order]:
+            happen(world, EVENTS[name])
+        states.append(world.state())
+        world.undo()
+    assert states[0] == states[1]
+
+
+def test_sleeping_on_a_simulated_loop_takes_no_time():
+    loop = SimulatedLoop()
+
+    async def sleep() -> float:
+        await asyncio.sleep(3600)
+        await asyncio.to_thread(lambda: None)
+        return loop.time()
+
+    try:
+        assert loop.run_until_complete(sleep()) == pytest.approx(3600, abs=1)
+    finally:
+        loop.close()
+
+
+def test_a_history_is_shortened_to_the_events_that_cause_the_failure():
+    history = list(range(40))
+    assert shorten(history, lambda part: {3, 17, 31} <= set(part)) == [3, 17, 31]

@@ -1,0 +1,136 @@
+"""Random walks with faults: accepted documents arrive, and a seed reproduces its walk."""
+
+import pytest
+
+from adapters.tools.chaos.model.fault_injection import Fault, InjectedFault
+from adapters.tools.chaos.model.walks import Step, replay, shortest, walk_at_random
+from axis.services.packages import commit
+
+SEEDS = range(1, 7)
+
+
+def test_accepted_documents_arrive_despite_faults(running):
+    fault_count = 0
+    for seed in SEEDS:
+        walk = walk_at_random(running, seed, length=12)
+        assert walk.broken == [], f"axis chaos model --seed {seed} --length 12"
+        fault_count += walk.fault_count
+    assert fault_count
+
+
+def test_a_seed_repeats_a_walk(running):
+    first, second = (walk_at_random(running, 7, length=12) for _ in range(2))
+    assert first == second
+
+
+@pytest.mark.parametrize("fault", [Fault.DIES, Fault.UNANSWERED, Fault.REFUSES, Fault.AWAY])
+def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
+    for at in range(1, 6):
+        steps = [Step("hand over the circular"), Step("the relay works", InjectedFault(fault, at))]
+        assert replay(running, steps) == [], f"{fault} at step {at}"
+
+
+@pytest.mark.parametrize(
+    "history",
+    [
+        [
+            "send the circular",
+            "the town's system fetches",
+            Step("send status 01 of the town", InjectedFault(Fault.BEHIND, 1)),
+        ],
+        [
+            "send the circular",
+            "send its corrected copy",
+            "the town's system fetches",
+            "send status 02 of the town",
+        ],
+        [
+            "send the circular",
+            "the operator redirects to another office what the town's system has not taken",
+            "the town is merged into the city",
+            "send the recall from the city",
+        ],
+        [
+            "send the letter",
+            "send the update of the letter that removes the far office",
+            "send the letter again",
+            "the link works",
+            "send the update of the letter that removes the far office again",
+        ],
+        [
+            "send the circular",
+            "send the recall from the city",
+            "the city's system works off its queue",
+            "31 days pass, and bodies that are over are purged",
+            "send the circular again",
+            "the city's system works off its queue",
+            "send the recall from the city again",
+        ],
+        [
+            "send the letter",
+            "the city's system fetches",
+            "61 days pass",
+            "send the letter again",
+            "the city's system confirms",
+        ],
+        [
+            "send the circular",
+            "the town's system fetches",
+            "the town is divided, and its Công văn go to the city",
+            "send the update that adds the town",
+            "the clock works",
+            "the city's system fetches",
+            "send status 13 to the town",
+        ],
+        [
+            "send the circular",
+            "send the recall from the town",
+            "the operator gives up what the town's system has not taken",
+            "the town is merged into the city",
+            "send the recall from the town again",
+            "send the circular again",
+            "the city's system works off its queue",
+            "send the recall from the town again",
+        ],
+        [
+            "send the update of the letter that adds the town",
+            "send the letter",
+            "the link works",
+            "send the recall of the letter",
+        ],
+    ],
+    ids=[
+        "clock behind",
+        "ambiguous refusal",
+        "redirected, then merged",
+        "removed a second time",
+        "purged recall sent again",
+        "fetched after a late confirmation",
+        "versions at two successors",
+        "recall sent again after a merger",
+        "update before its document, over the link",
+    ],
+)
+def test_rare_histories_keep_all_promises(running, history):
+    steps = [step if isinstance(step, Step) else Step(step) for step in history]
+    assert replay(running, steps) == []
+
+
+def test_a_walk_that_fails_is_shortened(running, monkeypatch):
+    monkeypatch.setattr(commit, "send_again", lambda *_a, **_words: [])
+    steps = [
+        "send the letter",
+        "send the circular",
+        "the clock works",
+        "the town's system refuses",
+        "endpoints take notices",
+        "send the circular again",
+        "the link works",
+    ]
+    promise = "a second sending is not in vain"
+    left = shortest(running, [Step(name) for name in steps], promise)
+    assert [step.event for step in left] == [
+        "send the circular",
+        "the town's system refuses",
+        "send the circular again",
+    ]

@@ -1,5 +1,0 @@
-"""The installation of the relay's tests, for operator actions."""
-
-from tests.relay.conftest import axis, axis_on_postgresql
-
-__all__ = ["axis", "axis_on_postgresql"]

@@ -1,0 +1,149 @@
+"""Executables are found by name and by content, also inside ZIP files, at a bounded cost."""
+
+from __future__ import annotations
+
+import hashlib
+import random
+import zipfile
+
+import pytest
+
+from axis.envelope.executables import describe_executable
+from axis.envelope.lint import lint
+from axis.envelope.package import parse
+from axis.envelope.screening import MAX_ENTRIES, MAX_UNPACKED_BYTES, screen_package
+from tests.support.attachments import PROGRAM, build_package, build_zip
+from tests.support.documents import document
+
+WORKBOOK = build_zip({"[Content_Types].xml": b"<Types/>", "xl/printerSettings1.bin": bytes(99)})
+
+
+def screen(files, *, lean=True):
+    return screen_package(parse(build_package(document(), files), lean=lean))
+
+
+def find(name, content):
+    (screened,) = screen({name: content})
+    return screened.finding and screened.finding.code.value
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        *("Chi thi.pdf.exe", "CHI THI.EXE", "a.scr", "a.bat", "a.js", "a.vbs", "a.ps1", "a.lnk"),
+        *("a.url", "a.hta", "a.msi", "a.iso", "a.exe. .", "a.exe::$DATA", "a.e\u200bxe"),
+        *("a\u202efdp.exe", "a．ｅｘｅ", ".cmd"),
+    ],
+)
+def test_an_executable_is_recognised_by_its_name(name):
+    assert describe_executable(name, b"harmless") is not None
+
+
+@pytest.mark.parametrize(
+    "head",
+    [
+        PROGRAM,
+        b"\x7fELF\x02\x01",
+        b"\xcf\xfa\xed\xfe",
+        b"#!/bin/sh\n",
+        b"\xef\xbb\xbf\r\n@ECHO OFF\r\n",
+        b"L\x00\x00\x00\x01\x14\x02\x00\x00\x00",
+        b"[InternetShortcut]\nURL=file:///x",
+        "Windows Registry Editor Version 5.00".encode("utf-16"),
+        b"<html><head><HTA:APPLICATION id='a'>",
+    ],
+)
+def test_an_executable_is_recognised_by_its_content(head):
+    assert describe_executable("Chi thi.pdf", head) is not None
+
+
+@pytest.mark.parametrize(
+    ("name", "content"),
+    [
+        ("exe.pdf", b"%PDF-1.7"),
+        ("bao-cao.exe.txt", b"MZ la ma cua Mozambique"),
+        ("bieu-mau.xlsx", WORKBOOK),
+        ("bieu-mau.xlsx", build_zip({"0000.xlsx": WORKBOOK})),
+        ("cong-van.doc", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1" + bytes(600)),
+        ("trang.html", b"<html>" + b"<a>" * 400),
+        ("ho-so.zip", build_zip({"a.pdf": b"%PDF-1.4", "thu-muc/b.docx": WORKBOOK})),
+    ],
+)
+def test_ordinary_documents_have_no_finding(name, content):
+    assert find(name, content) is None
+
+
+@pytest.mark.parametrize("lean", [True, False])
+@pytest.mark.parametrize("padding", [0, 2_000_000])
+def test_small_and_large_attachments_are_screened_alike(lean, padding):
+    filler = random.Random(1).randbytes(padding)
+    files = {"a.pdf": PROGRAM + filler, "b.zip": build_zip({"x": filler, "b.pdf": PROGRAM})}
+    details = [screened.finding.detail for screened in screen(files, lean=lean)]
+    assert details == ["Windows program", "b.pdf: Windows program"]
+
+
+@pytest.mark.parametrize(
+    ("name", "content"),
+    [
+        ("ho-so.zip", build_zip({"thu-muc/Chi thi.pdf.exe": b"x"})),
+        ("cong-van.docx", build_zip({"[Content_Types].xml": b"", "word/a.lnk": b"x"})),
+        ("a.xlsx", build_zip({"1.xlsx": build_zip({"2.zip": build_zip({"a.txt": PROGRAM})})})),
+        ("ho-so.zip", b"leading bytes" + build_zip({"a.bat": b"x"})),
+        ("ho-so.zip", build_zip({"a.rar": b"Rar!\x1a\x07\x00", "b.exe": b"x"})),
+    ],
+)
+def test_an_executable_is_found_inside_zip_files(name, content):
+    assert find(name, content) == "attachment.executable"
+
+
+def _encrypt(archive: bytes) -> bytes:
+    flags = archive.index(b"PK\x01\x02") + 8
+    return archive[:flags] + b"\x01" + archive[flags + 1 :]
+
+
+def _nest(depth: int) -> bytes:
+    return build_zip({"a.zip": _nest(depth - 1)} if depth > 1 else {"a.txt": b"x"})
+
+
+@pytest.mark.parametrize(
+    "build",
+    [
+        lambda: build_zip({"a.txt": b"x" * 999})[:60],
+        lambda: _encrypt(build_zip({"a.txt": b"x"})),
+        lambda: _nest(5),
+        lambda: build_zip({"a.txt": bytes(MAX_UNPACKED_BYTES + 1)}),
+        lambda: build_zip(dict.fromkeys(map(str, range(MAX_ENTRIES + 1)), b"")),
+    ],
+    ids=["truncated", "encrypted", "nested", "bomb", "entries"],
+)
+def test_a_zip_file_that_cannot_be_inspected_is_indeterminate(build):
+    (screened,) = screen({"ho-so.zip": build()})
+    assert screened.finding.code == "attachment.archive-unreadable"
+    assert screened.finding.is_indeterminate
+
+
+def test_the_limits_apply_to_all_archives_of_a_package_together(monkeypatch):
+    opened = []
+    monkeypatch.setattr("axis.envelope.screening.MAX_ENTRIES", 10)
+    original = zipfile.ZipFile.open
+    archive = build_zip(dict.fromkeys("abcdef", b""))
+    monkeypatch.setattr(zipfile.ZipFile, "open", lambda *a: opened.append(1) or original(*a))
+    first, *others = screen(dict.fromkeys(("a.zip", "b.zip", "c.zip"), archive))
+    assert first.finding is None
+    assert all(other.finding.is_indeterminate for other in others)
+    assert len(opened) == 12  # the head and the digest of each entry of the first archive
+
+
+def test_other_archives_are_reported_as_not_inspected():
+    assert find("ho-so.rar", b"Rar!\x1a\x07\x00" + bytes(20)) == "attachment.archive-unsupported"
+
+
+def test_a_wrapped_pdf_is_recognised_with_the_digest_of_the_file_inside():
+    (screened,) = screen({"van-ban": build_zip({"1": b"%PDF-1.4"})})
+    assert screened.is_pdf
+    assert screened.members == (hashlib.sha256(b"%PDF-1.4").digest(),)
+
+
+def test_lint_warns_of_an_executable():
+    remarks = lint(build_package(document(), {"Chi thi.pdf.exe": PROGRAM}))
+    assert "lint.attachment-executable" in [remark.code for remark in remarks]

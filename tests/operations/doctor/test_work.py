@@ -1,0 +1,296 @@
+"""Checks find stalled deliveries, silent systems, expiring certificates and an unsigned ledger."""
+
+from __future__ import annotations
+
+import json
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from uuid import uuid4
+
+import sqlalchemy as sa
+from msgspec.structs import replace
+
+from axis.broker.notices import IntakeNotice
+from axis.delivery.backoff import Health
+from axis.delivery.reach import LastCall
+from axis.delivery.workdays import Workdays
+from axis.errors import AxisError
+from axis.ledger.entry import Sealer
+from axis.ledger.note import COSIGNATURE, VerifierKey
+from axis.operations.doctor.traffic import silent_for, worked
+from axis.operations.doctor.trust import check_paths
+from axis.operations.doctor.values import CheckContext, Findings, Verdict
+from axis.sections import DoctorSettings
+from axis.services.installation.key_files import make_notary_key
+from axis.services.ledger.signing import has_key
+from axis.settings import NotarySettings
+from axis.store import ledger
+from axis.store.access import add_token
+from axis.store.engine import transaction
+from axis.store.lock import hold_lock, is_held
+from axis.store.pending_packages import add_unjudged, set_aside
+from axis.store.systems import note_calls, save_health
+from axis.store.tables.delivery import DELIVERY, PACKAGE
+from axis.trust.access.values import Term, Token
+from axis.trust.pki import write_crls
+from axis.workers.notary.process import sequence_pending
+from tests.operations.doctor.conftest import answer_of, codes, now
+from tests.support.commands import call
+from tests.support.installation import Installation
+from tests.support.ledger import sealed
+from tests.support.ports import REFUSING
+
+UNCONNECTED = "000.09.09.H41"
+MONDAY = datetime(2026, 3, 2, 1, tzinfo=UTC)  # 8:00 in Hà Nội
+
+
+def test_offices_without_a_connected_system_are_named(axis: Installation) -> None:
+    found = answer_of(axis.settings, "offices")
+    assert found.verdict is Verdict.REMARK
+    (trouble,) = found.troubles
+    assert (trouble.code, trouble.facts["count"]) == ("doctor.offices-unconnected", 1)
+    assert UNCONNECTED in str(trouble.facts["names"])
+    (listed,) = map(
+        json.loads, call(axis, "office", "list", "--unconnected", "--json").stdout.splitlines()
+    )
+    assert listed["code"] == UNCONNECTED
+
+
+def test_systems_that_answer_no_connection_check_are_found_in_working_hours(
+    axis: Installation,
+) -> None:
+    last = LastCall(at=MONDAY, door="rest", answers_checks=True, answered_at=MONDAY)
+    with transaction(axis.engine) as connection:
+        note_calls(connection, {"khac": last, "nobody": last})
+    soon, late = MONDAY + timedelta(minutes=30), MONDAY + timedelta(hours=15)
+    assert codes(axis.settings, "systems", now=lambda: soon) == []
+    answer = answer_of(axis.settings, "systems", now=lambda: late)
+    (trouble,) = answer.troubles
+    assert trouble.code == "doctor.system-unreached"
+    assert trouble.facts == {"system": "khac", "name": "khac", "hours": 9, "offices": 3}
+    assert answer.facts["silent_offices"] == 3
+
+
+def test_expiring_certificates_and_revocation_lists_are_found_in_time(axis: Installation) -> None:
+    settings = axis.settings
+    folder = settings.path("certs")
+    assert codes(settings, "revocation") == []
+    assert codes(settings, "certificates") == []
+
+    def later(days: float):
+        return lambda: now() + timedelta(days=days)
+
+    with transaction(axis.engine) as connection:
+        end = connection.scalar(sa.text("select min(not_after) from certificate"))
+    end = end if isinstance(end, datetime) else datetime.fromtimestamp(end / 1e6, UTC)
+    left = (end - now()).days
+    assert codes(settings, "certificates", now=later(left - 40)) == ["doctor.certificate-ends"]
+    with transaction(axis.engine) as connection:
+        term = Term(created_at=now(), expires_at=end)
+        add_token(
+            connection,
+            Token(
+                id="t",
+                system_id="vpcp",
+                digest=bytes(32),
+                scopes=frozenset(),
+                term=term,
+                note="",
+                created_by="x",
+            ),
+        )
+    assert codes(settings, "tokens") == []
+    assert codes(settings, "tokens", now=later(left - 40)) == ["doctor.token-ends"]
+    urgent = codes(settings, "certificates", now=later(left - 3))
+    assert "doctor.certificate-urgent" in urgent
+    write_crls(folder, now=now(), days=30)
+    assert codes(settings, "revocation", now=later(29.8)) == ["doctor.list-stale"]
+    assert codes(settings, "revocation", now=later(31)) == ["doctor.list-ended"]
+    for path in settings.path(settings.trust.crls).glob("issuing*"):
+        path.unlink()
+    assert codes(settings, "revocation") == ["doctor.list-absent"]
+
+
+def test_unusable_trust_files_and_invalid_paths_are_found(axis: Installation) -> None:
+    settings = axis.settings
+    assert (codes(settings, "trust-files"), codes(settings, "paths")) == ([], [])
+    issuing = settings.path(settings.trust.intermediates) / "issuing.pem"
+    issuing.write_bytes(issuing.read_bytes()[:300])
+    unreadable, foreign_list = answer_of(settings, "trust-files").troubles
+    assert (unreadable.code, unreadable.facts["path"]) == (
+        "certificate.file-unreadable",
+        str(issuing),
+    )
+    assert foreign_list.code == "certificate.file-unusable"
+    (trouble,) = answer_of(settings, "paths").troubles
+    assert (trouble.code, trouble.facts["count"]) == ("doctor.path-invalid", 4)
+    assert trouble.facts["cause_code"] == "certificate.no-issuer"
+    assert trouble.facts["cause_vi"] in trouble.refusal.text("vi")
+
+
+def test_paths_that_the_time_does_not_suffice_for_are_counted(axis: Installation) -> None:
+    findings, hurried = Findings(), replace(axis.settings, doctor=DoctorSettings(answer_s=0))
+    check_paths(CheckContext(hurried, axis.engine, now), findings)
+    (trouble,) = findings.troubles
+    assert (trouble.code, trouble.facts) == ("doctor.paths-unchecked", {"checked": 1, "total": 4})
+
+
+def test_parked_and_unannounced_deliveries_are_found(axis: Installation) -> None:
+    assert codes(axis.settings, "deliveries") == []
+    at, package = now() - timedelta(hours=3), uuid4()
+    with transaction(axis.engine) as connection:
+        connection.execute(
+            sa.insert(PACKAGE).values(
+                id=package,
+                system_id="vpcp",
+                digest=b"d" * 32,
+                size_bytes=1,
+                door="test",
+                received_at=at,
+                decided_at=at,
+                accepted=True,
+            )
+        )
+        common = {
+            "package_id": package,
+            "office_id": "o",
+            "lane": "normal",
+            "routed_at": at,
+            "last_entry": uuid4(),
+        }
+        connection.execute(
+            sa.insert(DELIVERY),
+            [
+                {
+                    **common,
+                    "id": uuid4(),
+                    "position": 0,
+                    "address": "a",
+                    "system_id": "nghean",
+                    "state": "routed",
+                    "held_reason": None,
+                },
+                {
+                    **common,
+                    "id": uuid4(),
+                    "position": 1,
+                    "address": "b",
+                    "system_id": "khac",
+                    "state": "parked",
+                    "held_reason": "not-confirmed",
+                },
+            ],
+        )
+    answer = answer_of(axis.settings, "deliveries")
+    assert {trouble.code for trouble in answer.troubles} == {
+        "doctor.parked-deliveries",
+        "doctor.untold",
+    }
+    assert answer.facts["parked"] == 1
+
+
+def test_packages_without_a_verdict_are_found(axis: Installation) -> None:
+    assert codes(axis.settings, "packages") == []
+    notices = [
+        IntakeNotice(
+            package_id=uuid4(),
+            system_id="vpcp",
+            digest="00" * 32,
+            size_bytes=1,
+            door="test",
+            received_at=now() - timedelta(minutes=minutes),
+        )
+        for minutes in (1, 20, 30)
+    ]
+    with transaction(axis.engine) as connection:
+        add_unjudged(connection, notices[:1])
+    assert codes(axis.settings, "packages") == []
+    with transaction(axis.engine) as connection:
+        add_unjudged(connection, notices)
+        set_aside(connection, [(notices[2], "KeyError")], at=now())
+    answer = answer_of(axis.settings, "packages")
+    assert {trouble.code: trouble.facts["count"] for trouble in answer.troubles} == {
+        "doctor.packages-set-aside": 1,
+        "doctor.packages-unjudged": 2,
+    }
+
+
+def test_a_system_that_refuses_notifications_or_is_silent_is_found(axis: Installation) -> None:
+    with transaction(axis.engine) as connection:
+        failure = AxisError("webhook.failed", url="u", reason="HTTP 500", timeout_s=1)
+        health = Health(failures=7, next_try_at=now(), opened_at=None)
+        save_health(connection, "nghean", health, str(failure.facts["reason"]))
+        connection.execute(
+            sa.insert(PACKAGE),
+            [
+                {
+                    "id": uuid4(),
+                    "system_id": "vpcp",
+                    "digest": number.to_bytes(32),
+                    "size_bytes": 1,
+                    "door": "test",
+                    "received_at": MONDAY + timedelta(minutes=5 * number),
+                    "decided_at": MONDAY + timedelta(minutes=5 * number),
+                    "accepted": True,
+                }
+                for number in range(40)
+            ],
+        )
+    friday = MONDAY + timedelta(days=4)
+    found = answer_of(axis.settings, "systems", now=lambda: friday)
+    assert {(trouble.code, trouble.facts["system"]) for trouble in found.troubles} == {
+        ("doctor.system-failing", "nghean"),
+        ("doctor.system-quiet", "vpcp"),
+    }
+    same_day = answer_of(axis.settings, "systems", now=lambda: MONDAY + timedelta(hours=5))
+    assert {trouble.code for trouble in same_day.troubles} == {"doctor.system-failing"}
+
+
+def test_silence_is_counted_in_working_hours_against_the_usual_one() -> None:
+    days = Workdays()
+    assert worked(MONDAY, MONDAY + timedelta(hours=2), days) == timedelta(hours=2)
+    friday_evening = MONDAY + timedelta(days=4, hours=8)  # 16:00
+    next_monday = MONDAY + timedelta(days=7)
+    assert worked(friday_evening, next_monday, days) == timedelta(hours=1, minutes=30)
+    sent = [MONDAY + timedelta(minutes=30 * step) for step in range(10, -1, -1)]
+    least = timedelta(hours=4)
+    # too few packages
+    assert silent_for(sent, next_monday, factor=3, least=least, days=days) is None
+    sent = [MONDAY + timedelta(minutes=10 * step) for step in range(30, -1, -1)]
+    assert silent_for(sent, sent[0] + timedelta(hours=2), factor=3, least=least, days=days) is None
+    found = silent_for(sent, next_monday, factor=3, least=least, days=days)
+    assert found is not None
+    assert found[1] == timedelta(minutes=10)
+
+
+def test_a_missing_or_late_notary_and_late_witnesses_are_found(
+    axis: Installation,
+) -> None:
+    settings = axis.settings
+    make_notary_key(settings.path(settings.notary.key))
+    assert has_key(settings)
+    assert codes(settings, "notary") == ["doctor.process-away"]
+    assert not is_held(axis.engine, "notary")
+    with hold_lock(axis.engine):
+        assert is_held(axis.engine, "notary")
+        assert codes(settings, "notary") == []
+        with transaction(axis.engine) as connection:
+            ledger.append(connection, sealed(Sealer(b"k" * 32), 5))
+        soon = lambda: now() + timedelta(days=365 * 30)  # noqa: E731
+        answer = answer_of(settings, "notary", now=soon)
+        assert [trouble.code for trouble in answer.troubles] == ["doctor.notary-behind"]
+        assert answer.facts["unsigned"] == 5
+    sequence_pending(axis.engine, settings)
+    with hold_lock(axis.engine):
+        assert codes(settings, "notary", now=soon) == []
+
+    key = VerifierKey(name="w.example", kind=COSIGNATURE, public=b"w" * 32)
+    witness = f"http://127.0.0.1:{REFUSING} {key}"
+    Path(settings.home, "seen.split.json").write_text("{}")
+    assert "doctor.split-view" in codes(settings, "witnesses")
+    asked = NotarySettings(witnesses=(witness,), witness_quorum=1, witness_within_s=1)
+    assert codes(replace(settings, notary=asked), "witnesses", now=soon) == [
+        "doctor.split-view",
+        "doctor.witness-late",
+        "notary.cosigners-overdue",
+    ]

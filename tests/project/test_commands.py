@@ -1,0 +1,81 @@
+"""Every command has help with working examples."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import sys
+
+import click
+
+from cli import COMMANDS, SUMMARIES, axis
+from tests.support.paths import CHECKOUT
+from tests.support.project import commands, examples, refuse_wrong_call
+
+ALL = dict(commands())
+
+
+def test_a_command_has_a_line_of_help_and_two_examples():
+    for words, command in ALL.items():
+        first_line = (command.help or "").strip().splitlines()[0]
+        assert re.fullmatch(r"[A-ZÀ-Ỹ].*[.:]", first_line), (words, first_line)
+        assert len(examples(command)) >= 2, words
+        assert any(f"axis {words}" in line for line in examples(command)), words
+
+
+def test_the_examples_name_commands_and_options_that_exist():
+    for command in ALL.values():
+        for line in examples(command):
+            refuse_wrong_call(line)
+
+
+def test_an_option_says_what_it_does():
+    for words, command in ALL.items():
+        for parameter in command.params:
+            if isinstance(parameter, click.Option):
+                assert parameter.help, (words, parameter.name)
+
+
+def test_every_command_has_a_summary():
+    assert set(COMMANDS) == set(SUMMARIES)
+    assert [line for line in SUMMARIES.values() if not re.fullmatch(r"[A-Z].*\.", line)] == []
+
+
+def test_an_unknown_command_is_a_usage_error():
+    done = subprocess.run(
+        [sys.executable, "-m", "cli", "no-such-word"],
+        cwd=CHECKOUT,
+        capture_output=True,
+        check=False,
+    )
+    assert done.returncode == 2
+
+
+HEAVY = {"lxml", "alembic", "aio_pika", "cryptography", "signxml", "xmlschema", "psycopg", "rich"}
+
+
+def _loaded_by(code: str) -> set[str]:
+    """Return the modules that a new Python has after running some lines."""
+    code += "\nimport sys; print('LOADED', *sys.modules)"
+    done = subprocess.run(
+        [sys.executable, "-c", code], cwd=CHECKOUT, capture_output=True, text=True, check=True
+    )
+    return set(done.stdout.rpartition("LOADED ")[2].split())
+
+
+def test_the_help_of_axis_imports_no_heavy_library():
+    loaded = _loaded_by("import cli\ntry: cli.axis.main(['--help'])\nexcept SystemExit: pass")
+    assert "click" in loaded
+    assert loaded & (HEAVY | {"sqlalchemy", "asyncio", "msgspec"}) == set()
+
+
+def test_a_trace_loads_the_code_of_no_other_database():
+    """An index with ``postgresql_…`` options must be defined by ``add_index``."""
+    loaded = _loaded_by("import axis.commands.trace, axis.services.search.trace.unconfirmed")
+    assert "sqlalchemy" in loaded
+    assert loaded & (HEAVY | {"sqlalchemy.dialects.postgresql"}) == set()
+
+
+def test_the_list_of_commands_is_in_the_help():
+    text = axis.get_help(click.Context(axis))
+    assert [word for word in COMMANDS if f"  {word} " not in text] == []

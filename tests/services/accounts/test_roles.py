@@ -1,0 +1,79 @@
+"""Every command has the right role: checked for all roles and all commands."""
+
+from __future__ import annotations
+
+import pytest
+
+from axis.trust.roles import DUTIES, READS, Role, asks_for_two, may
+from tests.support.project import commands
+
+#: Commands that change nothing that others see, and show no documents: they read figures, offices
+#: and settings, write the caller's own files, or run a process. Exceptions: ``db upgrade`` runs
+#: before there is a table to record it in; exports, ``audit readings`` and approvals check the role
+#: themselves and record themselves.
+FREE = """
+completion, demo, serve, console account list, relay, hub, gateway, reach, doctor, metrics, clock,
+notary, type list, type show, type test, type frame, type day,
+report hours, report deadlines, report daily, report weekly, report monthly, report weak-signatures,
+envelope new, envelope show, envelope lint, envelope mend, envelope sign, envelope verify,
+cert init-ca, cert issue, cert crl, cert list, cert show, cert expiring, cert check, cert fetch,
+policy check, policy list, attachment check, attachment blocked,
+office export, office list, office show, office history, office successors, office resolve,
+office diff, office rehearse, office search, office changes, office snapshot,
+group list, group show, system list, system show, peer list, peer status, peer run, alert list,
+system token list, system secret list, system certificate list,
+courier, enrollment list, ready,
+agent enroll, agent run, agent status, agent list, agent doctor, agent vxp,
+chaos soak, chaos cluster, chaos model, db upgrade, db check,
+ledger head, ledger key, ledger proof, ledger consistency,
+ledger verify, ledger export, ledger watch, ledger timestamp, notary init,
+witness init, witness serve, witness list, witness suspects,
+audit consistency, audit export, audit init, audit key, audit readings, audit report, audit verify,
+evidence verify, receipt verify,
+admin list, admin approve, admin refuse
+"""
+
+
+def test_every_command_has_a_role_or_changes_nothing() -> None:
+    free = {words.strip() for words in FREE.split(",")}
+    known = {words for words, _ in commands() if not words.startswith("bench ")}
+    listed = set(DUTIES) | set(READS)
+    assert listed <= known
+    assert not free & listed
+    assert known - free - listed == set(), "give each a role in DUTIES or READS, or say it is free"
+
+
+def test_a_command_that_changes_something_or_shows_documents_takes_a_reason() -> None:
+    changing = {words: command for words, command in commands() if words in {*DUTIES, *READS}}
+    assert [
+        words
+        for words, command in changing.items()
+        if not any(parameter.name == "why" for parameter in command.params)
+    ] == []
+
+
+@pytest.mark.parametrize("role", Role)
+def test_each_role_may_do_its_own_commands_and_no_others(role: Role) -> None:
+    people = {"lan": {role}, "hoa": set(Role)}
+    for words, duty in DUTIES.items():
+        assert may(people, "lan", duty) is (duty is role), words
+        assert may(people, "hoa", duty), words
+        assert not may(people, "nobody", duty), words
+
+
+def test_every_role_includes_that_of_a_reader() -> None:
+    for role in Role:
+        assert may({"lan": {role}}, "lan", Role.READER), role
+    assert not may({"lan": {Role.OPERATOR}}, "nobody", Role.READER)
+    assert not may({"lan": {Role.READER}}, "lan", Role.OPERATOR)
+
+
+def test_without_administrators_every_account_may_do_everything() -> None:
+    assert may({}, "lan", Role.KEEPER)
+
+
+def test_a_noun_includes_all_its_commands_but_not_other_nouns_with_its_prefix() -> None:
+    assert asks_for_two("cert revoke", ["cert"])
+    assert asks_for_two("cert revoke", ["purge", "cert revoke"])
+    assert not asks_for_two("cert revoke", ["cert rev", "revoke"])
+    assert not asks_for_two("hold", ["h"])

@@ -1,0 +1,17 @@
+"""A running axis that looks for connection checks and writes answers at once."""
+
+from __future__ import annotations
+
+import pytest
+
+from adapters.gateway import calls, connection_checks
+from tests.support.running_axis import axis, world
+
+__all__ = ["axis", "world"]
+
+
+@pytest.fixture
+def prompt(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make the gateway read checks and write answers at once; ask for it before ``world``."""
+    for module in (calls, connection_checks):
+        monkeypatch.setattr(module, "EVERY_S", 0.02)

@@ -1,0 +1,69 @@
+"""Fixtures for both kinds of body store: a folder, and a private S3 server."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from uuid import uuid4
+
+import pytest
+
+from adapters.tools.servers.swift import PrivateSwift
+from axis.operations.embedded.errors import NoSwiftError
+from axis.sections import BodiesSettings
+from axis.settings import Settings
+from axis.store.bodies import Bodies, open_bodies
+
+
+@pytest.fixture(scope="session")
+def swift(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PrivateSwift]:
+    """An S3 server with the bucket ``axis``; skips the test if none is installed."""
+    pytest.importorskip("obstore", reason="the extra s3 is not installed")
+    server = PrivateSwift(tmp_path_factory.mktemp("swift"), disposable=True)
+    try:
+        server.start()
+    except NoSwiftError as error:
+        pytest.skip(f"{error}: pip install 'axis[test]' brings one")
+    try:
+        server.create_bucket("axis")
+        yield server
+    finally:
+        server.remove()
+
+
+@pytest.fixture
+def in_bucket(swift: PrivateSwift, tmp_path: Path) -> Settings:
+    """Settings of an installation that stores bodies under its own prefix in the bucket."""
+    swift.write_credentials(tmp_path / "credentials")
+    return Settings(
+        home=str(tmp_path),
+        bodies=BodiesSettings(
+            url=f"s3://axis/{uuid4().hex}/", endpoint=swift.url, credentials="credentials"
+        ),
+    )
+
+
+@pytest.fixture(params=["disk", "s3"])
+def bodies(request: pytest.FixtureRequest, tmp_path: Path) -> Bodies:
+    """A body store; every test that uses it runs on both kinds."""
+    if request.param == "disk":
+        return open_bodies(Settings(home=str(tmp_path)))
+    return open_bodies(request.getfixturevalue("in_bucket"))
+
+
+@pytest.fixture
+def damage(request: pytest.FixtureRequest) -> Callable[[Bodies, bytes, bytes], None]:
+    """A function that changes the stored bytes of a body, without using the store."""
+
+    def change(bodies: Bodies, digest: bytes, instead: bytes) -> None:
+        if hasattr(bodies, "path_of"):
+            bodies.path_of(digest).write_bytes(instead)
+            return
+        import obstore
+
+        from axis.store.bodies.s3 import S3Bodies, key_of
+
+        assert isinstance(bodies, S3Bodies)
+        obstore.put(bodies.store, key_of(digest), instead)
+
+    return change

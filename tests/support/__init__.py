@@ -1,0 +1,1 @@
+"""Shared fixtures, sample data and servers of the tests."""

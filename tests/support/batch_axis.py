@@ -1,0 +1,258 @@
+"""A small axis without RabbitMQ: tests run the relay's steps on batches and check the database.
+
+One country is built for all tests, and each test gets a copy of it.
+"""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Any
+from uuid import UUID, uuid4
+
+from msgspec import structs
+
+from axis.broker.notices import IntakeNotice
+from axis.delivery.ids import package_id_of
+from axis.delivery.values import Delivery, ListedDelivery, Package
+from axis.directory.reorganisations import Act, Successor
+from axis.directory.succession import plan_reorganisation
+from axis.directory.systems import plan_add, plan_assign
+from axis.directory.values import ReceivesBy, SuccessionKind, micros
+from axis.envelope.values import (
+    Business,
+    BusinessType,
+    DocumentEnvelope,
+    DocumentId,
+    OrganId,
+    Receiver,
+    ReceiverType,
+    StatusCode,
+)
+from axis.services.deliveries.actions import Act as Do
+from axis.services.deliveries.actions import Order, perform
+from axis.services.deliveries.due import Due
+from axis.services.deliveries.mailbox import confirm, fetch, waiting
+from axis.services.packages.commit import Committed, commit
+from axis.services.packages.validation import judge
+from axis.settings import DatabaseSettings
+from axis.store.bodies import DiskBodies
+from axis.store.deliveries import deliveries_of
+from axis.store.directory_changes import change_directory
+from axis.store.engine import open_engine, transaction
+from axis.store.migrate import upgrade
+from axis.store.packages import package_by_id
+from axis.store.requests import RequestRecord, requests_among
+from axis.trust.pki import write_crls
+from tests.support.documents import document, package, status
+from tests.support.installation import SYSTEM_OF, Installation, build
+
+MINISTRY, PROVINCE, OTHER = "000.00.00.G22", "000.00.00.H41", "000.00.00.H14"
+BUILDING, UNCONNECTED = "000.00.00.G17", "000.09.09.H41"  #: the latter has no system
+
+
+def build_country(home: Path) -> Installation:
+    """Prepare the installation that every test gets a copy of."""
+    engine = open_engine(f"sqlite:///{home}/axis.db")
+    upgrade(engine)
+    axis = build(home, engine, "amqp://unused", now=datetime.now(UTC).replace(microsecond=0))
+    engine.dispose()
+    write_crls(axis.settings.path("certs"), now=datetime.now(UTC), days=365)
+    return axis
+
+
+class World:
+    """An axis with a clock that the test sets."""
+
+    def __init__(self, country: Installation, home: Path) -> None:
+        shutil.copytree(country.settings.home, home, dirs_exist_ok=True)
+        url = f"sqlite:///{home}/axis.db"
+        settings = structs.replace(
+            country.settings, home=str(home), database=DatabaseSettings(url=url)
+        )
+        self.engine = open_engine(url)
+        self.axis = Installation(
+            settings=settings,
+            engine=self.engine,
+            bodies=DiskBodies(settings.path(settings.bodies.path)),
+            sealer=country.sealer,
+            signers=country.signers,
+        )
+        self.worker = self.axis.make_worker()
+        self.now = datetime.now(UTC)
+
+    # --- sending ---
+
+    def sign(self, envelope: DocumentEnvelope, content: bytes = b"%PDF-1.4 content") -> bytes:
+        """Return the signed bytes that the sender's system submits."""
+        return self.axis.sign(envelope.sender.organ_id, package(envelope, content))
+
+    def relay(self, *packages: bytes, system: str = "vpcp", told: list | None = None) -> list[UUID]:
+        """Process packages in one batch, in this order."""
+        reference = self.worker.reference.current()
+        inspections = self.worker.examiners.examine(packages, reference.types)
+        judged = []
+        for data, examined in zip(packages, inspections, strict=True):
+            self.now += timedelta(seconds=1)
+            digest = self.axis.bodies.put(data).digest
+            notice = IntakeNotice(
+                package_id=package_id_of(system, digest),
+                system_id=system,
+                digest=digest.hex(),
+                size_bytes=len(data),
+                door="test",
+                received_at=self.now,
+            )
+            judged.append(judge(notice, examined, reference, now=self.now))
+        done: Committed = commit(
+            self.engine,
+            judged,
+            redelivered=(),
+            sealer=self.axis.sealer,
+            clock=lambda: self.now,
+            types=reference.types,
+        )
+        if told is not None:
+            told += [(system_id, notice.delivery_id) for system_id, notice in done.deliveries]
+        return [package.notice.package_id for package in judged]
+
+    def send(self, envelope: DocumentEnvelope, *, system: str | None = None) -> UUID:
+        """Send one document by itself."""
+        sender = system or SYSTEM_OF[envelope.sender.organ_id]
+        return self.relay(self.sign(envelope), system=sender)[0]
+
+    def report(self, code: str, about: DocumentEnvelope, *, by: str, to: str = MINISTRY) -> UUID:
+        """Send a status about a document."""
+        data = self.axis.sign(by, status(StatusCode(code), about, reporter=by, target=to))
+        return self.relay(data, system=SYSTEM_OF[by])[0]
+
+    # --- looking ---
+
+    def package(self, package_id: UUID) -> Package:
+        """Return a package that was judged."""
+        with transaction(self.engine) as connection:
+            package = package_by_id(connection, package_id)
+        assert package is not None
+        return package
+
+    def answer(self, package_id: UUID) -> str:
+        """Return ``accepted``, or the code of the refusal."""
+        refusal = self.package(package_id).refusal
+        return refusal.code if refusal else "accepted"
+
+    def deliveries(self, package_id: UUID) -> dict[str, Delivery]:
+        """Return the deliveries of a package by address."""
+        with transaction(self.engine) as connection:
+            return {
+                delivery.address: delivery for delivery in deliveries_of(connection, [package_id])
+            }
+
+    def states(self, package_id: UUID) -> dict[str, str]:
+        """Return the state of each delivery of a package, by address."""
+        return {
+            code: delivery.state.value for code, delivery in self.deliveries(package_id).items()
+        }
+
+    def requests(self, package_id: UUID) -> list[RequestRecord]:
+        """Return the requests made by a package or about it."""
+        with transaction(self.engine) as connection:
+            return requests_among(connection, [package_id])
+
+    def outcomes(self, package_id: UUID) -> list[str]:
+        """Return the outcomes of the requests made by a package or about it."""
+        return [request.outcome.value for request in self.requests(package_id)]
+
+    def mailbox(self, system: str) -> list[ListedDelivery]:
+        """Return the deliveries that wait for a system."""
+        return waiting(self.engine, system, limit=1000)
+
+    # --- receiving ---
+
+    def take(self, delivery: Delivery, *, keep: bool = True) -> bytes:
+        """Fetch a delivery as its system does; confirm it, too, with ``keep``."""
+        self.now += timedelta(seconds=1)
+        facts: Mapping[str, Any] = {
+            "delivery_id": delivery.id,
+            "system_id": delivery.system_id,
+            "now": self.now,
+        }
+        _, body = fetch(self.engine, self.axis.bodies, self.axis.sealer, **facts)
+        if keep:
+            confirm(self.engine, self.axis.sealer, **facts)
+        return body
+
+    # --- time, directory and people ---
+
+    def scheduler(self, *, after: timedelta = timedelta(0)) -> Due:
+        """Move the clock on, and return the scheduler."""
+        self.now += after
+        return Due(
+            engine=self.engine,
+            settings=self.axis.settings.clock,
+            sealer=self.axis.sealer,
+            clock=lambda: self.now,
+        )
+
+    def change(self, plan: Callable[[Any], Any], kind: str = "test") -> None:
+        """Change the directory."""
+        change_directory(self.engine, plan, kind=kind, by="test", at=self.now)
+
+    def reorganise(self, kind: str, old: str, *new: str, **rules: Any) -> None:
+        """Merge or divide an office."""
+        self.now += timedelta(seconds=1)
+        act = Act(
+            kind=SuccessionKind(kind),
+            old=(old,),
+            at=micros(self.now),
+            legal_basis="NQ 1/2026",
+            new=tuple(Successor(code=code) for code in new),
+            **rules,
+        )
+        self.change(lambda d: plan_reorganisation(d, [act], source="test"), kind="succession")
+        self.now += timedelta(seconds=1)
+
+    def connect(self, system: str, *codes: str, by: ReceivesBy = ReceivesBy.POLL) -> None:
+        """Add a system, and let it act for offices from now on."""
+        self.change(lambda d: plan_add(d, system, name="", receives_by=by, connected=True))
+        self.assign(system, *codes)
+
+    def assign(self, system: str, *codes: str) -> None:
+        """Let a system act for offices from now on."""
+        self.change(lambda d: plan_assign(d, system, list(codes), start=None, now=self.now))
+        self.now += timedelta(seconds=1)
+
+    def order(self, act: Do, *deliveries: Delivery, to: str | None = None) -> None:
+        """Carry out an operator action."""
+        self.now += timedelta(seconds=1)
+        done = perform(
+            self.engine,
+            self.axis.sealer,
+            Order(act=act, who="Lan", why="thử", to=to),
+            [delivery.id for delivery in deliveries],
+            chosen={},
+            act_id=uuid4(),
+            now=self.now,
+        )
+        assert not done.refused, done.refused
+
+
+def change_of(
+    paper: DocumentEnvelope,
+    kind: BusinessType,
+    *,
+    to: Sequence[str],
+    number: int = 99,
+    added: Iterable[str] = (),
+    removed: Iterable[str] = (),
+) -> DocumentEnvelope:
+    """Return a recall or an update of a document, with a number of its own."""
+    receivers = [
+        Receiver(organ_id=OrganId(code), receiver_type=how)
+        for how, codes in ((ReceiverType.REMOVED, removed), (ReceiverType.ADDED, added))
+        for code in codes
+    ]
+    named = DocumentId(paper.document_id)
+    business = Business(doc_type=kind, document_id=named, receivers=tuple(receivers))
+    return structs.replace(document(number, to=tuple(to)), business=business)

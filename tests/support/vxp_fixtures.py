@@ -1,0 +1,61 @@
+"""A gateway with the VXP API, and a system that acts for all offices of the samples."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from axis.directory.values import ReceivesBy
+from axis.store.engine import transaction
+from axis.store.systems import connect_system
+from axis.store.trust import set_signature_policy
+from axis.trust.registry import SignaturePolicy
+from tests.support.gateway import Gateway, gateway_of
+from tests.support.installation import SYSTEM_OF, Installation
+from tests.support.vxp_client import JavaClient
+from tests.support.vxp_secrets import give_secret
+
+SYSTEM = "test.system.01"
+
+SECRET = b"axis-test-secret"
+
+
+@pytest.fixture
+def own(axis_on_postgresql: Installation) -> Installation:
+    """The small axis; the captured requests' system acts for all offices, and may send unsigned."""
+    axis, now = axis_on_postgresql, datetime.now(UTC)
+    connect_system(
+        axis.engine,
+        SYSTEM,
+        SYSTEM_OF,
+        name="eOffice thử nghiệm",
+        receives_by=ReceivesBy.POLL,
+        by="test",
+        at=now,
+    )
+    with transaction(axis.engine) as connection:
+        set_signature_policy(
+            connection,
+            SYSTEM,
+            SignaturePolicy.LEGACY_UNSIGNED,
+            until=now + timedelta(days=30),
+            reason="test",
+            at=now,
+        )
+    give_secret(axis, SYSTEM, SECRET)
+    return axis
+
+
+@pytest.fixture
+async def gateway(own: Installation) -> AsyncIterator[Gateway]:
+    """A running gateway and relay."""
+    async with own.running(), gateway_of(own) as gateway:
+        yield gateway
+
+
+@pytest.fixture
+def client(gateway: Gateway) -> JavaClient:
+    """The client of that system."""
+    return JavaClient(f"{gateway.url}/vxp", SYSTEM, SECRET)

@@ -1,0 +1,127 @@
+"""Parts of ``axis chaos cluster``; the command itself needs root and ten minutes."""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+import sys
+import time
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from adapters.tools.chaos import network, nodes
+from adapters.tools.chaos.balancer import balance
+from adapters.tools.chaos.cluster import Outside
+from adapters.tools.chaos.cluster_faults import FAULTS
+from adapters.tools.chaos.drill import DrillReport, FaultOutcome
+from adapters.tools.chaos.errors import ClusterError
+from adapters.tools.chaos.network import Machine
+from adapters.tools.chaos.nodes import until
+from adapters.tools.chaos.units import Units
+from adapters.tools.servers.swift import find_swift
+from axis.errors import AxisError
+from axis.operations.embedded.errors import NoSwiftError
+from axis.operations.embedded.ports import free_ports
+from cli import axis
+
+NAMES = tuple(FAULTS)
+
+
+def report_of(*happened: str) -> DrillReport:
+    report = DrillReport(seed=1, minutes=1.0)
+    report.outcomes = [
+        FaultOutcome(fault=name, happened=True, recovered_s=1.0, stalled_s=1.0, whole_s=1.0)
+        for name in happened
+    ]
+    return report
+
+
+def test_a_run_passes_only_if_every_fault_happened_and_nothing_was_wrong() -> None:
+    assert report_of(*NAMES).verdict == "PASS"
+    assert report_of(*NAMES[1:]).verdict == "INVALID"
+    wrong = report_of(*NAMES)
+    wrong.wrong.append("lost: one")
+    assert wrong.verdict == "FAIL"
+    assert wrong.to_json()["mishaps"][0]["recovered_s"] == 1.0
+
+
+def test_the_balancer_skips_a_stopped_server() -> None:
+    port, gone, there = free_ports(3)
+
+    async def story() -> bytes:
+        async def answer(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            writer.write(b"here")
+            writer.close()
+
+        async with await asyncio.start_server(answer, "127.0.0.1", there):
+            at_work = asyncio.create_task(
+                balance(port, [("127.0.0.1", gone), ("127.0.0.1", there)])
+            )
+            try:
+                async with asyncio.timeout(120):
+                    while True:
+                        try:
+                            reader, writer = await asyncio.open_connection("127.0.0.1", port)
+                            break
+                        except OSError:
+                            await asyncio.sleep(0.01)
+                    said = await reader.read(4)
+                    writer.close()
+                    return said
+            finally:
+                at_work.cancel()
+                await asyncio.gather(at_work, return_exceptions=True)
+
+    assert asyncio.run(story()) == b"here"
+
+
+@pytest.mark.skipif(shutil.which("setpriv") is None, reason="setpriv (util-linux) is not there")
+def test_a_process_is_restarted_until_it_is_stopped(tmp_path: Path) -> None:
+    sleeper = ("-c", "import time; time.sleep(600)")
+    units = Units(Outside(), tmp_path, (), {"sleeper": sleeper})
+
+    def next_id(*before: int | None) -> int:
+        end = time.monotonic() + 120
+        while (process_id := units.process_id("sleeper")) in {None, *before}:
+            assert time.monotonic() < end
+            time.sleep(0.02)
+        assert process_id is not None
+        return process_id
+
+    try:
+        assert units.process_id("sleeper") is None
+        units.start()
+        first = next_id()
+        assert units.kill("sleeper") == first
+        second = next_id(first)
+        assert units.restart("sleeper")  # it ended on SIGTERM
+        third = next_id(first, second)
+        assert units.kill("sleeper", stay=True) == third
+        assert units.process_id("sleeper") is None
+    finally:
+        units.close()
+    assert not Path(f"/proc/{third}/environ").exists()
+
+
+def test_missing_requirements_are_reported(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    with pytest.raises(AxisError, match=r"^chaos\.no-network:") as caught:
+        network._ip("no-such-object")
+    assert caught.value.code == "chaos.no-network"
+    monkeypatch.setattr(nodes, "START_S", 0.0)
+    with pytest.raises(ClusterError) as failed:
+        until(lambda: time.monotonic() < 0, "RabbitMQ", Machine("m1", "10.77.0.11", "", ""))
+    assert failed.value.code == "chaos.cluster"
+    monkeypatch.setattr(sys, "executable", str(tmp_path / "python"))
+    monkeypatch.setenv("PATH", str(tmp_path))
+    with pytest.raises(NoSwiftError) as absent:
+        find_swift()
+    assert absent.value.code == "sandbox.no-swift"
+
+
+def test_the_command_lists_its_faults_and_refuses_others() -> None:
+    done = CliRunner().invoke(axis, ["chaos", "cluster", "--list"])
+    assert done.output.splitlines() == list(NAMES)
+    wrong = CliRunner().invoke(axis, ["chaos", "cluster", "--only", "flood"])
+    assert wrong.exit_code == 2

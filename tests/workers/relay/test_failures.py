@@ -1,0 +1,105 @@
+"""A package that the axis fails on does not affect others, and an outage is not a failure."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection
+from datetime import UTC, datetime
+from uuid import UUID
+
+import pytest
+
+from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, later_queue
+from axis.delivery.lanes import Lane
+from axis.store.engine import transaction
+from axis.store.pending_packages import UnjudgedPackage, unjudged
+from axis.workers.relay import pipeline
+from tests.support.documents import G22, package
+from tests.support.documents import document as paper
+from tests.support.installation import Installation
+from tests.support.queues import queue_depth, until_depth
+
+
+async def fill(axis: Installation, count: int) -> list[UUID]:
+    packages = [axis.sign(G22, package(paper(number))) for number in range(count)]
+    return [ticket.package_id for ticket in await axis.submit_all(packages, system="vpcp")]
+
+
+async def set_aside(axis: Installation, package_ids: Collection[UUID]) -> list[UnjudgedPackage]:
+    """Wait until the packages are set aside."""
+    async with asyncio.timeout(60):
+        while True:
+            with transaction(axis.engine) as connection:
+                failed = [package for package in unjudged(connection, package_ids) if package.cause]
+            if len(failed) == len(package_ids):
+                return failed
+            await asyncio.sleep(0.05)
+
+
+@pytest.mark.parametrize("step", ["judge", "commit"])
+async def test_a_package_that_wakes_a_bug_is_set_aside_and_its_neighbours_are_judged(
+    axis: Installation, monkeypatch: pytest.MonkeyPatch, step: str
+) -> None:
+    ids = await fill(axis, 9)
+    culprits = {ids[2], ids[7]}
+    real: Callable = getattr(pipeline, step)
+
+    def broken(*args, **kwargs):
+        judged = [args[0]] if step == "judge" else [package.notice for package in args[1]]
+        if culprits & {notice.package_id for notice in judged}:
+            raise KeyError("a bug")
+        return real(*args, **kwargs)
+
+    monkeypatch.setattr(pipeline, step, broken)
+    async with axis.running():
+        failed = await set_aside(axis, culprits)
+        assert {package.cause for package in failed} == {"KeyError"}
+        for package_id in set(ids) - culprits:
+            assert (await axis.verdict(package_id)).accepted
+    assert axis.count("package") == 7
+    assert await queue_depth(axis, INTAKE_QUEUE) == 0
+
+
+@pytest.mark.parametrize("how", ["missing", "unreadable", "not mounted"])
+async def test_while_the_store_is_away_packages_wait_and_none_is_blamed(
+    axis_on_postgresql: Installation, how: str
+) -> None:
+    axis = axis_on_postgresql
+    ids = await fill(axis, 4)
+    bodies = axis.bodies.root
+    aside = bodies.rename(bodies.with_name("bodies.aside"))
+    if how == "unreadable":
+        bodies.write_bytes(b"")  # a file where a folder should be
+    elif how == "not mounted":
+        (bodies / "incoming").mkdir(parents=True)  # like a process that starts then
+    async with axis.running():
+        async with asyncio.timeout(60):
+            while sum(len(outcome.again) for outcome in axis.outcomes) < 3 * len(ids):
+                await asyncio.sleep(0.05)
+        if how == "unreadable":
+            bodies.unlink()
+        elif how == "not mounted":
+            (bodies / "incoming").rmdir()
+            bodies.rmdir()
+        aside.rename(bodies)
+        for package_id in ids:
+            assert (await axis.verdict(package_id)).accepted
+        await until_depth(axis, later_queue(Lane.NORMAL, 0), 0)
+    assert await queue_depth(axis, PARKED_QUEUE) == 0
+    assert axis.count("unjudged_package") == 0
+
+
+async def test_a_body_that_is_lost_alone_is_the_fault_of_one_package(
+    axis_on_postgresql: Installation,
+) -> None:
+    axis = axis_on_postgresql
+    ids = await fill(axis, 3)
+    tickets = await axis.submit_all([axis.sign(G22, package(paper(99)))], system="vpcp")
+    axis.bodies.remove(tickets[0].digest)
+    async with axis.running():
+        (lost,) = await set_aside(axis, [tickets[0].package_id])
+        assert lost.cause == "body.missing"
+        assert lost.set_aside_at is not None
+        assert lost.set_aside_at <= datetime.now(UTC)
+        for package_id in ids:
+            assert (await axis.verdict(package_id)).accepted

@@ -1,0 +1,169 @@
+"""``axis serve`` prints only addresses that it listens on, and keeps people's settings files."""
+
+from __future__ import annotations
+
+import os
+import re
+import signal
+import socket
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+from secrets import token_urlsafe
+from urllib.request import urlopen
+
+import msgspec
+import pytest
+
+from adapters.amqp.management import Management
+from axis.commands.serve import _beside_other_programs
+from axis.operations.embedded.errors import NoRabbitMQError
+from axis.operations.embedded.ports import free_ports
+from axis.operations.embedded.rabbitmq import find_rabbitmq
+from axis.settings import RUNNING, Settings, load_settings
+from axis.workers.serve.prepare import tell_commands
+from tests.support.paths import CHECKOUT as ROOT
+from tests.workers.serve.waiting import until
+
+WRITTEN = """\
+# Written by hand.
+[console]
+name = "Trục thử của tỉnh Mẫu"  # our name
+"""
+
+
+@contextmanager
+def serving(home: Path, **settings: str) -> Iterator[tuple[subprocess.Popen[bytes], Path]]:
+    """Run ``axis serve --private-broker``; yields the process and its output."""
+    log = home.with_suffix(".log")
+    environment = {
+        name: value for name, value in os.environ.items() if not name.startswith("AXIS_")
+    }
+    with log.open("wb") as output:
+        process = subprocess.Popen(
+            [sys.executable, ROOT / "cli.py", "--lang", "en", "serve", "--private-broker"],
+            cwd=home.parent,
+            env=environment | {"AXIS_HOME": str(home), "PYTHONPATH": str(ROOT)} | settings,
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=subprocess.STDOUT,
+        )
+    try:
+        yield process, log
+    finally:
+        process.send_signal(signal.SIGTERM)
+        process.wait(120)
+
+
+def test_a_taken_port_is_named_and_no_address_is(tmp_path: Path) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        port = str(other.getsockname()[1])
+        with serving(tmp_path / "home", AXIS_GATEWAY_PORT=port) as (process, log):
+            assert process.wait(120) == 3
+    said = log.read_text("utf-8")
+    assert "gateway.address" in said
+    assert port in said
+    assert "://" not in said
+
+
+def test_a_small_axis_takes_the_next_port_and_leaves_a_chosen_one() -> None:
+    usual, (chosen,) = Settings().gateway.port, free_ports(1)
+    with ExitStack() as taken:
+        with suppress(OSError):  # another program has it already
+            taken.enter_context(socket.create_server(("127.0.0.1", usual)))
+        given = _beside_other_programs(Settings()).gateway
+    assert usual < given.port < usual + 20
+    gateway = msgspec.structs.replace(Settings().gateway, port=chosen)
+    settings = Settings(gateway=gateway)
+    with socket.create_server(("127.0.0.1", chosen)):
+        assert _beside_other_programs(settings) == settings
+
+
+def test_settings_files_of_people_are_used_and_kept(tmp_path: Path) -> None:
+    try:
+        find_rabbitmq()
+    except NoRabbitMQError:
+        pytest.skip("RabbitMQ is not installed")
+    home = tmp_path / "home"
+    home.mkdir()
+    (home / "axis.toml").write_text(WRITTEN, "utf-8")
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        taken = str(other.getsockname()[1])
+        changed = {"AXIS_GATEWAY_PORT": "0", "AXIS_METRICS_PORT": taken}
+        with serving(home, **changed) as (process, log):
+            until(lambda: "AXIS_CONFIG=" in log.read_text("utf-8") or process.poll() is not None)
+            said = log.read_text("utf-8")
+            (console,) = re.findall(r"the console is at (\S+)", said)
+            assert "Trục thử của tỉnh Mẫu" in urlopen(console).read().decode()
+            (metrics,) = re.findall(r"metrics at (\S+)", said)
+            assert f":{taken}/" not in metrics
+            until(lambda: _answers(metrics))
+            told = load_settings(home / "axis.toml")
+            assert f":{told.gateway.port}/" in console
+            assert told.amqp.url.startswith("amqp://axis:")
+            assert told.home == str(home)
+            with Management(told.hub.management) as management:  # by it, systems get their accounts
+                assert management.get("/whoami")["name"] == "axis"
+    assert (home / "axis.toml").read_text("utf-8") == WRITTEN
+
+
+def _answers(url: str) -> bool:
+    try:
+        return b"axis_" in urlopen(url).read()
+    except OSError:
+        return False
+
+
+def _settings(home: Path, port: int) -> Settings:
+    amqp = Settings().amqp
+    url = f"amqp://axis:{token_urlsafe(18)}@127.0.0.1:{port}/"  # anew if RabbitMQ's files are gone
+    return Settings(home=str(home), amqp=msgspec.structs.replace(amqp, url=url))
+
+
+def test_only_the_old_broker_address_is_removed_from_an_earlier_releases_file(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    before, now = _settings(tmp_path, 20001), _settings(tmp_path, 20002)
+    text = msgspec.toml.encode(before).decode().replace("workers = 1", "workers = 3  # by hand")
+    (tmp_path / "axis.toml").write_text(text, "utf-8")
+    config = tell_commands(now)
+    kept = text.replace(f'url = "{before.amqp.url}"\n', "").replace('management = ""\n', "")
+    assert config.read_text("utf-8") == kept
+    for path in (config, config.with_name(RUNNING)):
+        assert path.stat().st_mode & 0o777 == 0o600
+    told = load_settings(config)
+    assert (told.amqp.url, told.relay.workers) == (now.amqp.url, 3)
+    # A new start, also one with only AXIS_HOME, uses people's settings and nothing else.
+    monkeypatch.delenv("AXIS_CONFIG", raising=False)
+    monkeypatch.setenv("AXIS_HOME", str(tmp_path))
+    monkeypatch.chdir(tmp_path.parent)
+    anew = load_settings(anew=True)
+    assert (anew.amqp.url, anew.relay.workers) == (Settings().amqp.url, 3)
+
+
+def test_the_address_of_a_broker_that_a_person_named_stays(tmp_path: Path) -> None:
+    text = '[amqp]\nurl = "amqp://axis:secret@127.0.0.1:5672/"\n'
+    (tmp_path / "axis.toml").write_text(text, "utf-8")
+    assert tell_commands(_settings(tmp_path, 20002)).read_text("utf-8") == text
+
+
+def test_settings_that_notepad_saved_under_another_name_stay_in_force(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    saved = tmp_path / "axis.toml.txt"
+    saved.write_bytes("# Cài đặt\r\n[relay]\r\nworkers = 3\r\n".encode("utf-16"))
+    before = saved.read_bytes()
+    assert tell_commands(_settings(tmp_path, 20002)) == saved
+    assert saved.read_bytes() == before
+    monkeypatch.delenv("AXIS_CONFIG", raising=False)
+    monkeypatch.setenv("AXIS_HOME", str(tmp_path))
+    monkeypatch.chdir(tmp_path.parent)
+    assert load_settings(anew=True).relay.workers == 3
+
+
+def test_a_first_start_creates_a_settings_file(tmp_path: Path) -> None:
+    config = tell_commands(_settings(tmp_path, free_ports(1)[0]))
+    assert msgspec.toml.decode(config.read_bytes()) == {}
+    assert "settings.html" in config.read_text("utf-8")
