@@ -1,7 +1,7 @@
-"""The console's ASGI application: identifies the user, finds the page, and answers errors.
+"""The console's ASGI application, which authenticates users and routes requests to pages.
 
-Pages are plain functions of a visit. They run in the console's own threads, so that a slow search
-does not slow down the APIs for systems.
+Page handlers are plain functions that take a request. They run in the console's own threads, so
+that a slow search does not slow down the APIs for systems. Errors are turned into error pages.
 """
 
 from __future__ import annotations
@@ -40,18 +40,18 @@ from axis.services.installation.resources import open_sealer_if_readable
 
 log = logging.getLogger(__name__)
 
-#: Pages rendered at the same time in one process.
+#: Maximum number of pages that one process renders concurrently.
 THREADS: Final = 4
 _YEAR_S: Final = 365 * 24 * 3600
 
 
 def make_app(installation: Installation, limits: Limits) -> ASGIApp:
-    """Return the console's application."""
+    """Create the ASGI application of the web console."""
     return ConsoleApp(installation, limits)
 
 
 class ConsoleApp:
-    """The console in one gateway process."""
+    """The ASGI application of the web console in one gateway process."""
 
     def __init__(self, installation: Installation, limits: Limits) -> None:
         self._installation = installation
@@ -62,7 +62,7 @@ class ConsoleApp:
         self._terms = terms_of(installation.settings)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer one request."""
+        """Handle one HTTP request."""
         with_body = scope["method"] != "HEAD"
         path = scope["path"].removeprefix(scope.get("root_path", "")) or "/"
         if path.startswith("/static/"):
@@ -70,24 +70,24 @@ class ConsoleApp:
                 raise AxisError("http.method", expected="GET, HEAD", got=scope["method"][:20])
             await file_named(path.removeprefix("/static/")).send(send, with_body=with_body)
             return
-        visit = self._visit(scope, path)
+        request = self._visit(scope, path)
         try:
-            visit.query = fields_of(scope["query_string"])
-            if "lang" in visit.query and scope["method"] == "GET":
-                answer = self._speak(visit)
+            request.query = fields_of(scope["query_string"])
+            if "lang" in request.query and scope["method"] == "GET":
+                response = self._speak(request)
             else:
-                answer = await self._answer(visit, scope, receive)
+                response = await self._answer(request, scope, receive)
         except asyncio.CancelledError:
             raise
         except Exception as error:
-            answer = self._refused(visit, error)
-        await answer.send(send, with_body=with_body)
+            response = self._refused(request, error)
+        await response.send(send, with_body=with_body)
 
-    def _record(self, look: Look) -> Future[None]:
-        """Record what a page shows, in another thread while the page is made."""
+    def _record(self, entry: Look) -> Future[None]:
+        """Write an access log entry in another thread while the page is rendered."""
         installation = self._installation
         return self._recorder.submit(
-            record_look, installation.engine, self._sealer, look, now=installation.now()
+            record_look, installation.engine, self._sealer, entry, now=installation.now()
         )
 
     @cached_property
@@ -111,66 +111,66 @@ class ConsoleApp:
             record=self._record,
         )
 
-    async def _answer(self, visit: Visit, scope: Scope, receive: Receive) -> Answer:
-        self._limits.demand_rate(f"address {visit.address}")
-        page, names = _page_of(visit.path)
-        visit.names = names
-        method = "GET" if visit.method == "HEAD" else visit.method
+    async def _answer(self, request: Visit, scope: Scope, receive: Receive) -> Answer:
+        self._limits.demand_rate(f"address {request.address}")
+        page, path_params = _page_of(request.path)
+        request.names = path_params
+        method = "GET" if request.method == "HEAD" else request.method
         if method not in page.methods:
             raise AxisError(
-                "http.method", expected=", ".join(sorted(page.methods)), got=visit.method[:20]
+                "http.method", expected=", ".join(sorted(page.methods)), got=request.method[:20]
             )
         if method == "POST":
             demand_origin(scope)
             patience_s = self._installation.settings.gateway.body_s
-            visit.form = await form_of(scope, receive, patience_s=patience_s)
+            request.form = await form_of(scope, receive, patience_s=patience_s)
         if page.is_public:
-            return await self._in_thread(self._open, page, visit)
-        return await self._in_thread(self._closed, page, visit)
+            return await self._in_thread(self._open, page, request)
+        return await self._in_thread(self._closed, page, request)
 
-    def _open(self, page: Page, visit: Visit) -> Answer:
-        if visit.method == "POST":
-            demand_token(visit.cookies.get(FORM_COOKIE, ""), visit.text("form"))
-            self._tries.count(visit.address, visit.text("name"))
-        elif visit.path.startswith("/openid"):
-            self._tries.count(visit.address, f"openid {visit.address}")
-        return page.make(visit)
+    def _open(self, page: Page, request: Visit) -> Answer:
+        if request.method == "POST":
+            demand_token(request.cookies.get(FORM_COOKIE, ""), request.text("form"))
+            self._tries.count(request.address, request.text("name"))
+        elif request.path.startswith("/openid"):
+            self._tries.count(request.address, f"openid {request.address}")
+        return page.make(request)
 
-    def _closed(self, page: Page, visit: Visit) -> Answer:
-        secret = visit.cookies.get(session_cookie(secure=visit.secure))
+    def _closed(self, page: Page, request: Visit) -> Answer:
+        secret = request.cookies.get(session_cookie(secure=request.secure))
         engine = self._installation.engine
-        person = person_of(engine, secret, terms=self._terms, now=visit.now)
-        visit.signed_in = person
-        if visit.method == "POST":
-            demand_token(person.secret, visit.text("form"))
-            if visit.path == "/account":  # it asks for the current password
-                self._tries.count(visit.address, person.name)
+        user = person_of(engine, secret, terms=self._terms, now=request.now)
+        request.signed_in = user
+        if request.method == "POST":
+            demand_token(user.secret, request.text("form"))
+            if request.path == "/account":  # this form checks the current password
+                self._tries.count(request.address, user.name)
         if page.kinds:
-            visit.demand(*page.kinds)
-        if person.must_change and visit.path not in ("/account", "/signout"):
-            return redirect(visit.link("/account"))
-        answer = page.make(visit)
-        if visit.recorded is not None:
-            visit.recorded.result()  # without a record there is no answer
-        return answer
+            request.demand(*page.kinds)
+        if user.must_change and request.path not in ("/account", "/signout"):
+            return redirect(request.link("/account"))
+        response = page.make(request)
+        if request.recorded is not None:
+            request.recorded.result()  # no response without an access log entry
+        return response
 
-    async def _in_thread(self, work: object, page: Page, visit: Visit) -> Answer:
+    async def _in_thread(self, handler: object, page: Page, request: Visit) -> Answer:
         loop = asyncio.get_running_loop()
-        return await loop.run_in_executor(self._threads, work, page, visit)  # type: ignore[arg-type]
+        return await loop.run_in_executor(self._threads, handler, page, request)  # type: ignore[arg-type]
 
-    def _speak(self, visit: Visit) -> Answer:
-        """Save the chosen language, and show the page in it."""
-        lang: Lang = "en" if visit.query["lang"][-1] == "en" else "vi"
-        language_cookie = visit.build_cookie(LANG_COOKIE, lang, lives_s=_YEAR_S)
-        return redirect(visit.here(), language_cookie)
+    def _speak(self, request: Visit) -> Answer:
+        """Store the chosen language in a cookie and redirect to the same page."""
+        lang: Lang = "en" if request.query["lang"][-1] == "en" else "vi"
+        language_cookie = request.build_cookie(LANG_COOKIE, lang, lives_s=_YEAR_S)
+        return redirect(request.here(), language_cookie)
 
-    def _refused(self, visit: Visit, error: Exception) -> Answer:
-        if isinstance(error, SessionOverError) and visit.method in ("GET", "HEAD"):
-            where = visit.here() if visit.path != "/" else ""
-            return redirect(visit.link("/signin", next=where, over="1" if visit.cookies else None))
+    def _refused(self, request: Visit, error: Exception) -> Answer:
+        if isinstance(error, SessionOverError) and request.method in ("GET", "HEAD"):
+            where = request.here() if request.path != "/" else ""
+            return redirect(request.link("/signin", next=where, over="1" if request.cookies else None))
         if not isinstance(error, AxisError) or error.fault is Fault.AXIS:
-            log.exception("a page failed", extra={"request": visit.request_id})
-        return refusal_page(visit, as_refusal(error))
+            log.exception("a page failed", extra={"request": request.request_id})
+        return refusal_page(request, as_refusal(error))
 
 
 def _page_of(path: str) -> tuple[Page, dict[str, str]]:

@@ -1,4 +1,4 @@
-"""The page of certificates, grouped by the month in which they expire."""
+"""The console page that lists certificates by the month in which they expire."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from axis.services.certificates.registry import list_certificates
 from axis.trust.certificates import holder_of
 from axis.trust.registry import RegisteredCertificate
 
-#: Certificates on the page; those that expire first are shown.
+#: Maximum number of certificates on the page. The earliest to expire are shown.
 SHOWN: Final = 300
 _AHEAD: Final = timedelta(days=400)
 _SOON: Final = ((7, "bad"), (30, "bad"), (60, "warn"))
 
 
 def certificates(visit: Visit) -> Answer:
-    """Show the certificates by expiry date, starting with those expired in the past month."""
+    """Show the certificates by expiry date, including any that expired in the past month."""
     now = visit.now
     known, directory = list_certificates(
         visit.installation.engine, now, expiring_before=now + _AHEAD, directory=directory_of(visit)

@@ -1,4 +1,4 @@
-"""The page of one document: its history, its proofs, and who has not received it and why."""
+"""The console page of a document, with its history, proofs and unconfirmed addressees."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ from axis.services.search.trace.unconfirmed import Lateness, lateness, reasons
 from axis.services.search.trace.waiting import Why
 from axis.trust.attachments import describe_signature, describe_status
 
-#: Addressees of a circular that are listed; the others are counted and shown on request.
+#: Maximum number of addressees listed for a circular. The others are counted and shown on request.
 SHOWN: Final = 50
-#: Lines of the history that are shown; a circular has thousands.
+#: Maximum number of history lines shown. A circular has thousands.
 LINES: Final = 300
-#: Addressees that are named in one sentence.
+#: Maximum number of addressees that are named in one sentence.
 NAMED: Final = 5
-#: Newest looks at the document that an auditor sees.
+#: Number of recent access log entries for the document that an auditor sees.
 LOOKS: Final = 20
 
 #: Sort order: deliveries that need action first, confirmed ones last.
@@ -55,7 +55,7 @@ _ORDER: Final = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Addressee:
-    """One addressee of a package."""
+    """An addressee of a package, with its delivery and the reason for any delay."""
 
     delivery: Delivery
     name: Named
@@ -64,43 +64,44 @@ class Addressee:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Behind:
-    """Addressees that have not confirmed a package, for the same reason."""
+    """A group of addressees that have not confirmed a package, all for the same reason."""
 
     why: str
-    names: Sequence[Named]  #: the first of them
+    names: Sequence[Named]  #: the first few addressees of the group
     others: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PageChapter:
-    """One package of the document's history, prepared for the page."""
+    """The display data of one package in a document's history."""
 
     chapter: Chapter
     sender: Named | None
     sum: Sum
     counts: Sequence[tuple[State, int]]
     addressees: Sequence[Addressee]
-    hidden: int  #: addressees that are not shown
+    hidden: int  #: number of addressees that are not shown
     lines: Sequence[Line]
     hidden_lines: int
     confirmed: int
-    behind: Sequence[Behind]  #: those that may still confirm, the most frequent reason first
-    not_yet: int  #: how many these are
+    #: addressees that may still confirm, grouped by reason, the most frequent first
+    behind: Sequence[Behind]
+    not_yet: int  #: number of addressees that may still confirm
     lateness: Lateness | None
 
 
 def document(visit: Visit) -> Answer:
     """Show the history of a document."""
     package_id = visit.identifier("package_id")
-    person, engine = visit.person, visit.installation.engine
+    user, engine = visit.person, visit.installation.engine
     history = gather(engine, str(package_id))
-    if person.kind is Kind.VIEWER:
-        history = visible_to(person.office_id, history, name=str(package_id))
+    if user.kind is Kind.VIEWER:
+        history = visible_to(user.office_id, history, name=str(package_id))
     visit.shows(*history.packages)
     name = by_code(directory_of(visit), visit.now)
     why = reasons(engine, history.deliveries, now=visit.now, lang=visit.lang)
     signed, cosigned = newest_signature(engine)
-    everyone = visit.text("all") == "1"
+    show_all = visit.text("all") == "1"
     wanted = visit.text("to", most=64)
 
     def addressee(delivery: Delivery) -> Addressee:
@@ -110,7 +111,7 @@ def document(visit: Visit) -> Answer:
             why=why.get(delivery.id),
         )
 
-    told = []
+    sections = []
     for chapter in tell(history, lang=visit.lang, name_of=lambda code: str(name(code))):
         chosen = [
             delivery
@@ -118,13 +119,13 @@ def document(visit: Visit) -> Answer:
             if wanted in delivery.address or fold(wanted) in fold(name(delivery.address).name)
         ]
         chosen.sort(key=lambda delivery: (_ORDER.index(delivery.state), delivery.position))
-        most = len(chosen) if everyone else SHOWN
-        shown = chosen[:most]
+        limit = len(chosen) if show_all else SHOWN
+        shown = chosen[:limit]
         addressees = [addressee(delivery) for delivery in shown]
-        lines = _lines_of(chapter, shown, complete=everyone or len(chapter.lines) <= LINES)
+        lines = _lines_of(chapter, shown, complete=show_all or len(chapter.lines) <= LINES)
         counts = Counter(delivery.state for delivery in chapter.deliveries)
         pending = [delivery for delivery in chapter.deliveries if delivery.state not in FINAL]
-        told.append(
+        sections.append(
             PageChapter(
                 chapter=chapter,
                 sender=name(chapter.package.sender) if chapter.package.sender else None,
@@ -141,7 +142,7 @@ def document(visit: Visit) -> Answer:
             )
         )
     first = next(
-        (shown_chapter for shown_chapter in told if shown_chapter.chapter.has_statuses), told[0]
+        (shown_chapter for shown_chapter in sections if shown_chapter.chapter.has_statuses), sections[0]
     )
     installation, package = visit.installation, first.chapter.package
     return page(
@@ -154,7 +155,7 @@ def document(visit: Visit) -> Answer:
             installation.settings,
             now=visit.now,
         ),
-        told=told,
+        told=sections,
         first=first,
         wanted=wanted,
         system_name=system_names(directory_of(visit)),
@@ -165,10 +166,10 @@ def document(visit: Visit) -> Answer:
         describe_signature=lambda signature: describe_signature(signature, visit.lang),
         signed=signed,
         cosigned=cosigned,
-        may_act=person.kind is Kind.OPERATOR,
-        may_prove=person.kind is not Kind.VIEWER,
+        may_act=user.kind is Kind.OPERATOR,
+        may_prove=user.kind is not Kind.VIEWER,
         looks=looks_at(engine, str(package_id), limit=LOOKS)
-        if person.kind is Kind.AUDITOR
+        if user.kind is Kind.AUDITOR
         else None,
     )
 
@@ -176,7 +177,7 @@ def document(visit: Visit) -> Answer:
 def _behind(
     pending: Sequence[Delivery], why: Mapping[UUID, Why], name: Callable[[str], Named]
 ) -> list[Behind]:
-    """Group the deliveries that are not confirmed by the reason."""
+    """Group unconfirmed deliveries by the reason for their delay."""
     addresses: dict[str, list[str]] = {}
     for delivery in pending:
         reason = why.get(delivery.id)
@@ -188,7 +189,7 @@ def _behind(
 
 
 def proof(visit: Visit) -> Answer:
-    """Return the proof of one ledger entry: its data, inclusion path and signed checkpoint."""
+    """Return the data, inclusion path and signed checkpoint of a ledger entry as a file."""
     receipt = receipt_of_entry(visit.installation.receipts, visit.identifier("entry_id"))
     visit.shows(text=str(receipt.entry.package_id))
     return file(str(receipt.proof), receipt.name)

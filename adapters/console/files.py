@@ -1,4 +1,4 @@
-"""Serves the pages' static files: styles, scripts and the font, all from the console itself."""
+"""Serve the console's static files (style sheets, scripts and fonts) from its own origin."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Final
 from adapters.console.response import Answer
 from axis.errors import AxisError
 
-#: Name in the URL → file, and media type.
+#: Maps the name in a URL to the file's path and media type.
 _FILES: Final = {
     "pico.css": (("vendor", "pico.min.css"), "text/css; charset=utf-8"),
     "console.css": (("console.css",), "text/css; charset=utf-8"),
@@ -21,12 +21,14 @@ _FILES: Final = {
     "wall.js": (("wall.js",), "text/javascript; charset=utf-8"),
     "icon.svg": (("icon.svg",), "image/svg+xml"),
 }
-#: From the font package that is also used for PDFs.
+#: Font files, taken from the font package that is also used for PDFs.
 _FONTS: Final = {"roboto.ttf": "Roboto-Regular.ttf", "roboto-bold.ttf": "Roboto-Bold.ttf"}
 
 
 def file_named(name: str) -> Answer:
-    """Return a static file; its URL contains its digest, so that browsers can cache it.
+    """Return the HTTP response for a static file.
+
+    The file's URL contains its digest, so that browsers can cache it.
 
     Raises:
         AxisError: ``http.not-found``: there is no such file.
@@ -34,8 +36,8 @@ def file_named(name: str) -> Answer:
     if name not in _FILES and name not in _FONTS:
         raise AxisError("http.not-found")
     media = _FILES[name][1] if name in _FILES else "font/ttf"
-    keep = ("cache-control", "public, max-age=31536000, immutable")
-    return Answer(body=_bytes(name), media=media, headers=(keep,))
+    cache_header = ("cache-control", "public, max-age=31536000, immutable")
+    return Answer(body=_bytes(name), media=media, headers=(cache_header,))
 
 
 @cache

@@ -1,4 +1,4 @@
-"""Names of states, levels, actions and priorities in both languages."""
+"""Vietnamese and English labels for states, levels, actions and priorities."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from axis.services.deliveries.actions import Act
 from axis.services.search.queries import Standing
 from axis.services.search.trace.summary import STATES, SUMS
 
-#: Vietnamese first.
+#: A label in Vietnamese and in English, in that order.
 Pair = tuple[str, str]
 
 #: A list, because equal values of two enumerations would be one key of a mapping.
@@ -91,7 +91,7 @@ _BY_TEXT: Final[Mapping[tuple[type, str], Pair]] = {
 
 
 def word(key: object, lang: Lang) -> str:
-    """Return the name of a value; a value without a name is returned as it is."""
+    """Return the display label of a value, or the value as text if it has no label."""
     pair = _BY_TEXT.get((type(key), str(key)))
     if pair is None:
         return str(key)
@@ -99,11 +99,11 @@ def word(key: object, lang: Lang) -> str:
 
 
 def level_word(level: str, lang: Lang) -> str:
-    """Return the name of an office level."""
+    """Return the display label of an office's administrative level."""
     return word(Level(level), lang) if level in list(Level) else (level or "–")
 
 
-#: What each action does, when to use it, and how to undo it.
+#: The description of each operator action: its effect, when to use it and how to undo it.
 _ACTS: Final[Mapping[Act, Pair]] = {
     Act.RETRY: (
         "Thông báo lại vào hàng đợi hoặc webhook; hệ thống tự đến lấy thì hãy gọi điện.",
@@ -129,11 +129,11 @@ _ACTS: Final[Mapping[Act, Pair]] = {
 
 
 def act_word(act: Act, lang: Lang) -> str:
-    """Return the description of an action."""
+    """Return the description of an operator action."""
     return _ACTS[act][0 if lang == "vi" else 1]
 
 
-#: What the pages show when somebody looks at documents, by the first part of the path.
+#: Labels of the pages in access log entries, by the first segment of the path.
 _LOOKS: Final[Mapping[str, Pair]] = {
     "/document": ("trang của văn bản", "the document's page"),
     "/proof": ("tải bằng chứng", "downloaded a proof"),
@@ -143,7 +143,7 @@ _LOOKS: Final[Mapping[str, Pair]] = {
 
 
 def look_word(action: str, lang: Lang) -> str:
-    """Return the page on which somebody saw a document; empty if it was a command."""
+    """Return the label of the page in an access log entry, or "" for a CLI command."""
     pair = _LOOKS.get(action)
     if pair is None:
         return action if action.startswith("/") else ""
@@ -151,7 +151,7 @@ def look_word(action: str, lang: Lang) -> str:
 
 
 def priority_word(priority: int | None, lang: Lang) -> str:
-    """Return the name of a priority."""
+    """Return the display label of a document priority."""
     if priority is None or not 0 <= priority < len(PRIORITIES):
         return "–"
     return PRIORITIES[priority][1 if lang == "vi" else 0]

@@ -1,4 +1,4 @@
-"""The page of the ledger: age of its last signature, waiting entries, and witnesses."""
+"""The console page of the ledger, with its signature age, pending entries and witnesses."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from axis.services.ledger.status import ledger_status
 
 
 def ledger(visit: Visit) -> Answer:
-    """Show the newest log."""
+    """Show the status of the ledger's most recent log."""
     settings = visit.installation.settings
     witnesses = settings.notary.witnesses
     status = ledger_status(visit.installation.engine, settings, witnesses=witnesses)

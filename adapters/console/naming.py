@@ -1,4 +1,4 @@
-"""Names of offices as the console shows them, from the directory cached in the process."""
+"""Look up display names of offices and systems in the process's cached directory."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Named(NamedTuple):
 
 
 def directory_of(visit: Visit) -> Directory:
-    """Return the present directory.
+    """Return the current directory of offices.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -30,7 +30,7 @@ def directory_of(visit: Visit) -> Directory:
 
 
 def by_code(directory: Directory, at: datetime) -> Callable[[str], Named]:
-    """Return a function that names the office that has, or last had, a code."""
+    """Return a function that maps a code to the name of its current or last office."""
 
     def name(code: str) -> Named:
         office = directory.find(code, at)
@@ -43,7 +43,7 @@ def by_code(directory: Directory, at: datetime) -> Callable[[str], Named]:
 
 
 def system_names(directory: Directory) -> Callable[[str], str]:
-    """Return a function that names a system by its id."""
+    """Return a function that maps a system id to the system's display name."""
 
     def name(system_id: str) -> str:
         system = directory.system(system_id)
@@ -53,7 +53,7 @@ def system_names(directory: Directory) -> Callable[[str], str]:
 
 
 def by_id(directory: Directory, at: datetime) -> Callable[[str], Named]:
-    """Return a function that names an office by its id."""
+    """Return a function that maps an office id to the office's code and name."""
 
     def name(office_id: str) -> Named:
         office = directory.office(office_id, at)

@@ -1,4 +1,4 @@
-"""Leads from a refusal or an alarm to the page that helps: a browser runs no commands."""
+"""Map errors and alarms to console pages, because a browser cannot run suggested commands."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from axis.errors import Refusal
 class _Step(NamedTuple):
     vi: str
     en: str
-    path: str = ""  #: of the page; empty: there is none
-    field: str = ""  #: the query field that gets the fact
+    path: str = ""  #: path of the page, or empty if there is none
+    field: str = ""  #: the query parameter that receives the value of ``fact``
     fact: str = ""
 
 
 class NextStep(NamedTuple):
-    """What to do next, and the page for it."""
+    """A suggested next step after an error, with a link to the relevant page."""
 
     text: str
     link: str | None
@@ -51,7 +51,7 @@ _STEPS: Final[Mapping[str, _Step]] = {
 }
 
 
-#: What is wrong with a field that people fill in, by the field or by what it should be.
+#: Error messages for form fields, keyed by the field's name or by its expected format.
 _FIELDS: Final[Mapping[str, tuple[str, str]]] = {
     "YYYY-MM-DD": ("ngày này không có trong lịch", "there is no such day"),
     "redirect": (
@@ -69,7 +69,7 @@ _FIELDS: Final[Mapping[str, tuple[str, str]]] = {
 
 
 def text_of(visit: Visit, refusal: Refusal) -> str:
-    """Return what is wrong, without the names that fields have in addresses."""
+    """Return a user-facing error message that avoids the names of URL parameters."""
     if refusal.code == "http.parameter":
         for fact in ("reason", "name"):
             if pair := _FIELDS.get(str(refusal.facts.get(fact))):
@@ -78,7 +78,7 @@ def text_of(visit: Visit, refusal: Refusal) -> str:
 
 
 def next_step(visit: Visit, refusal: Refusal) -> NextStep | None:
-    """Return the page that helps with a refusal or an alarm; None if only its hint helps."""
+    """Return the suggested next step for an error or alarm, or None if it has only a hint."""
     step = _STEPS.get(refusal.code)
     if step is None:
         return None

@@ -1,4 +1,4 @@
-"""The pages of offices at any date: the tree, successions, and all details of one office."""
+"""The console pages that show the office tree, successions and office details at any date."""
 
 from __future__ import annotations
 
@@ -44,14 +44,14 @@ from axis.errors import AxisError, Lang
 from axis.services.offices.queries import office_history
 from axis.services.reports.locations import place_of
 
-#: Offices and successions on a page.
+#: Maximum number of offices or successions on a page.
 SHOWN: Final = 200
 _ORDER: Final = {level: number for number, level in enumerate(Level)}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Succession:
-    """An office that was succeeded by another one."""
+    """The display data of the succession of one office by another."""
 
     at: datetime
     kind: SuccessionKind
@@ -62,25 +62,25 @@ class Succession:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Turn:
-    """A date on which something changed; a position of the date slider."""
+    """A date on which the directory changed, shown as a position on the date slider."""
 
     at: datetime
-    text: str  #: as in the URL's query
+    text: str  #: the date as it appears in the query string
     count: int = 0
 
 
 def offices(visit: Visit) -> Answer:
-    """Show the top of the tree or the search results, and the successions of a day."""
-    listed = visit.installation.offices.current()
-    directory, at = listed.directory, _at(visit)
+    """Show the top-level offices or search results, and the successions on a given day."""
+    snapshot = visit.installation.offices.current()
+    directory, at = snapshot.directory, _at(visit)
     text = visit.text("q")
     found = (
-        listed.names.search(text, at, limit=SHOWN + 1, closed=True) if text else _top(directory, at)
+        snapshot.names.search(text, at, limit=SHOWN + 1, closed=True) if text else _top(directory, at)
     )
     found = sorted(found, key=lambda office: office.state == State.CLOSED) if text else found
-    turns = _turns_of_all(directory)
+    change_dates = _turns_of_all(directory)
     on_day = at.astimezone(VIETNAM).date()
-    moved = (
+    successions = (
         [
             _succession(directory, fact)
             for record in directory.records()
@@ -89,7 +89,7 @@ def offices(visit: Visit) -> Answer:
             and (on := moment(fact.effective)) is not None
             and on.astimezone(VIETNAM).date() == on_day
         ]
-        if any(turn.at.astimezone(VIETNAM).date() == on_day for turn in turns)
+        if any(turn.at.astimezone(VIETNAM).date() == on_day for turn in change_dates)
         else []
     )
     return page(
@@ -99,9 +99,9 @@ def offices(visit: Visit) -> Answer:
         more=len(found) > SHOWN,
         at=at,
         is_now=not visit.text("at"),
-        turns=turns,
-        moved=moved[:SHOWN],
-        moved_in_all=len(moved),
+        turns=change_dates,
+        moved=successions[:SHOWN],
+        moved_in_all=len(successions),
         count=len(directory),
         province_of=lambda office: place_of(directory, office.office_id, at=at).province_name,
         system_of=lambda office: directory.system_of(office.office_id, at),
@@ -109,7 +109,7 @@ def offices(visit: Visit) -> Answer:
 
 
 def office(visit: Visit) -> Answer:
-    """Show all details of one office at an instant."""
+    """Show all details of one office at a given time."""
     directory, at = directory_of(visit), _at(visit)
     code = visit.names["code"]
     record = _record(directory, code, at)
@@ -122,14 +122,14 @@ def office(visit: Visit) -> Answer:
     _, history = office_history(
         visit.installation.engine, record.office_id, at, directory=directory
     )
-    onward = [_succession(directory, f) for f in record.successions]
-    back = [
+    outgoing = [_succession(directory, f) for f in record.successions]
+    incoming = [
         _succession(directory, fact)
         for earlier in directory.predecessors(record.office_id)
         for fact in earlier.successions
         if fact.successor_id == record.office_id and fact.office_id != record.office_id
     ]
-    instants = [*record.instants(), *(micros(succession.at) for succession in back)]
+    timestamps = [*record.instants(), *(micros(succession.at) for succession in incoming)]
     return page(
         visit,
         "office.html",
@@ -146,25 +146,25 @@ def office(visit: Visit) -> Answer:
         contacts=[fact for fact in record.contacts if fact.start <= micros(at) < fact.end],
         onward=[
             succession
-            for succession in onward
+            for succession in outgoing
             if succession.after is None or succession.after.office_id != record.office_id
         ],
         changed=[
             succession
-            for succession in onward
+            for succession in outgoing
             if succession.after and succession.after.office_id == record.office_id
         ],
-        back=back,
-        turns=_turns(instants),
+        back=incoming,
+        turns=_turns(timestamps),
         history=[change for change in history if change.corrected is None][-SHOWN:],
         says=lambda fact: _says(fact, visit.lang, by_id(directory, at), system_names(directory)),
     )
 
 
-def _at(visit: Visit) -> datetime:
-    text = visit.text("at", most=40)
+def _at(request: Visit) -> datetime:
+    text = request.text("at", most=40)
     if not text:
-        return visit.now
+        return request.now
     try:
         at = parse_moment(text)
     except (ValueError, OverflowError) as error:
@@ -196,7 +196,7 @@ def _top(directory: Directory, at: datetime) -> list[Office]:
 
 @lru_cache(maxsize=2)
 def _ever_on_top(directory: Directory) -> tuple[Record, ...]:
-    """Return the few offices that had no parent at some time."""
+    """Return the few offices that had no parent office at some time."""
     return tuple(
         record
         for record in directory.records()
@@ -205,17 +205,17 @@ def _ever_on_top(directory: Directory) -> tuple[Record, ...]:
 
 
 def _turning_points(record: Record) -> set[int]:
-    """Return the instants at which an office's parents change."""
+    """Return the times at which an office's status or parent offices change."""
     spans = [(fact.start, fact.end) for fact in record.standings]
     spans += [(fact.start, fact.end) for fact in record.parents]
-    return {instant for span in spans for instant in span}
+    return {timestamp for span in spans for timestamp in span}
 
 
 def _is_on_top(record: Record, t: int) -> bool:
-    standing = standing_at(record, t)
+    status = standing_at(record, t)
     return (
-        standing is not None
-        and standing.state not in (State.CLOSED, State.PLANNED)
+        status is not None
+        and status.state not in (State.CLOSED, State.PLANNED)
         and not any(fact.start <= t < fact.end for fact in record.parents)
     )
 
@@ -225,17 +225,17 @@ def _place(office: Office) -> tuple[int, str, str]:
 
 
 def _above(directory: Directory, office: Office, at: datetime) -> list[Office]:
-    above: list[Office] = []
+    ancestors: list[Office] = []
     parent_id = office.parent_id
     while (
-        parent_id and len(above) < 8 and parent_id not in {ancestor.office_id for ancestor in above}
+        parent_id and len(ancestors) < 8 and parent_id not in {ancestor.office_id for ancestor in ancestors}
     ):
         parent = directory.office(parent_id, at)
         if parent is None:
             break
-        above.insert(0, parent)
+        ancestors.insert(0, parent)
         parent_id = parent.parent_id
-    return above
+    return ancestors
 
 
 def _succession(directory: Directory, fact: SuccessionFact) -> Succession:
@@ -252,8 +252,8 @@ def _succession(directory: Directory, fact: SuccessionFact) -> Succession:
     )
 
 
-def _turns(instants: Iterable[int]) -> list[Turn]:
-    days = {at.astimezone(VIETNAM).date() for t in instants if (at := moment(t)) is not None}
+def _turns(timestamps: Iterable[int]) -> list[Turn]:
+    days = {at.astimezone(VIETNAM).date() for t in timestamps if (at := moment(t)) is not None}
     if days:
         days.add(min(days) - timedelta(days=1))  # the state before the first change
     return [Turn(at=parse_moment(day.isoformat()), text=day.isoformat()) for day in sorted(days)]
@@ -273,7 +273,7 @@ def _turns_of_all(directory: Directory) -> list[Turn]:
 def _says(
     fact: Fact, lang: Lang, name: Callable[[str], Named], system: Callable[[str], str]
 ) -> str:
-    """Return a fact about an office as a sentence."""
+    """Describe a directory fact about an office in one line of text."""
     match fact:
         case OfficeFact():
             pair, text = ("loại", "kind"), word(Kind(fact.kind), lang)

@@ -19,35 +19,35 @@ _LIVES_S: Final = 600
 
 
 def begin(visit: Visit) -> Answer:
-    """Redirect the browser to the provider."""
-    begun = openid.begin(_provider(visit))
-    where = local(visit.root, visit.text("next", most=2000))
+    """Start an OpenID sign-in by redirecting the browser to the provider."""
+    pending = openid.begin(_provider(visit))
+    next_url = local(visit.root, visit.text("next", most=2000))
     # Lax, not Strict: the browser returns from the provider's site.
-    kept = visit.build_cookie(COOKIE, begun.kept, lives_s=_LIVES_S)
-    target = visit.build_cookie(f"{COOKIE}-next", where or "-", lives_s=_LIVES_S)
-    return redirect(begun.url, kept, target)
+    state_cookie = visit.build_cookie(COOKIE, pending.kept, lives_s=_LIVES_S)
+    next_cookie = visit.build_cookie(f"{COOKIE}-next", next_url or "-", lives_s=_LIVES_S)
+    return redirect(pending.url, state_cookie, next_cookie)
 
 
 def finish(visit: Visit) -> Answer:
-    """Start a session for the returning user, if they have an account here."""
+    """Complete an OpenID sign-in and start a session if the user has a console account."""
     provider = _provider(visit)
     if visit.text("error"):
         raise AxisError("signin.openid-refused", reason=visit.text("error"))
-    person = openid.finish(
+    identity = openid.finish(
         provider,
         visit.cookies.get(COOKIE, ""),
         state=visit.text("state"),
         code=visit.text("code", most=4096),
         now=visit.now,
     )
-    account = openid_account(visit.installation.engine, person)
-    where = local(visit.root, visit.cookies.get(f"{COOKIE}-next", ""))
+    account = openid_account(visit.installation.engine, identity)
+    next_url = local(visit.root, visit.cookies.get(f"{COOKIE}-next", ""))
     expired = [visit.build_cookie(name, "", lives_s=0) for name in (COOKIE, f"{COOKIE}-next")]
-    return enter(visit, account, where, *expired)
+    return enter(visit, account, next_url, *expired)
 
 
-def _provider(visit: Visit) -> openid.Provider:
-    settings = visit.installation.settings
+def _provider(request: Visit) -> openid.Provider:
+    settings = request.installation.settings
     console = settings.console
     if not console.openid_issuer:
         raise AxisError("http.not-found")

@@ -1,4 +1,4 @@
-"""The start page and the wall screen: what needs a person first, then how documents flow today."""
+"""The overview page and wall display, which show open problems and today's traffic."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ if TYPE_CHECKING:
 _MOST_ALARMS = 30
 _MOST_CAUSES = 10
 _MOST_REFUSALS = 5
-#: Causes that can be read across a room.
+#: Maximum number of causes on the wall display, which must be readable across a room.
 _ON_THE_WALL = 5
 
 
 class Alarm(NamedTuple):
-    """An alarm with its text and the page that helps."""
+    """An alarm with its message and a link to the page that helps to resolve it."""
 
     record: AlarmRecord
     refusal: Refusal
@@ -41,49 +41,49 @@ class Alarm(NamedTuple):
 
 
 def overview(visit: Visit) -> Answer:
-    """Show the state of the axis; viewers are sent to the search page instead."""
+    """Show the overview page, or redirect users with the viewer role to the search page."""
     if visit.person.kind is Kind.VIEWER:
         return redirect(visit.link("/search"))
     return _show(visit, "overview.html", most=_MOST_CAUSES)
 
 
 def wall(visit: Visit) -> Answer:
-    """Show the same for the wall of an operations centre; the page renews itself."""
+    """Show the overview as a self-refreshing wall display for an operations centre."""
     return _show(visit, "wall.html", most=_ON_THE_WALL)
 
 
-def _show(visit: Visit, template: str, *, most: int) -> Answer:
-    installation = visit.installation
+def _show(request: Visit, template: str, *, most: int) -> Answer:
+    installation = request.installation
     days = Workdays.of(installation.settings.workdays)
-    found = read_overview(installation.engine, now=visit.now, days=days)
-    name = by_id(directory_of(visit), visit.now)
-    alarms = _alarms(visit, found.alarms)
+    found = read_overview(installation.engine, now=request.now, days=days)
+    name = by_id(directory_of(request), request.now)
+    alarms = _alarms(request, found.alarms)
     by_code: dict[str, list[Alarm]] = {}
     for alarm in alarms:
         by_code.setdefault(alarm.refusal.code, []).append(alarm)
     return page(
-        visit,
+        request,
         template,
         found=found,
-        totals=totals_of(visit, Filter(), By.CAUSE, most=most, is_brief=True),
-        may_act=visit.person.kind is Kind.OPERATOR,
+        totals=totals_of(request, Filter(), By.CAUSE, most=most, is_brief=True),
+        may_act=request.person.kind is Kind.OPERATOR,
         flows=flows_of(found.traffic),
         lanes=list(Lane),
-        is_working=days.is_working(visit.now.astimezone(VIETNAM).date()),
+        is_working=days.is_working(request.now.astimezone(VIETNAM).date()),
         waiting=[(name(office_id), waiting) for office_id, waiting in found.waiting],
         alarms=alarms[:_MOST_ALARMS],
         more_alarms=max(0, len(alarms) - _MOST_ALARMS),
         alarms_by_code=list(by_code.values()),
-        refusals=_refusals(visit, found.refusals),
+        refusals=_refusals(request, found.refusals),
         refused=sum(count for _, count in found.refusals),
         other_refusals=sum(count for _, count in found.refusals[_MOST_REFUSALS:]),
     )
 
 
-def _alarms(visit: Visit, records: Iterable[AlarmRecord]) -> list[Alarm]:
-    """Return the alarms, warnings last, then the newest first.
+def _alarms(request: Visit, records: Iterable[AlarmRecord]) -> list[Alarm]:
+    """Return the alarms sorted newest first, with warnings after all other alarms.
 
-    When an alarm was last seen does not count, so that the order stays while people read.
+    The time of an alarm's last occurrence is ignored, so that the order is stable while users read.
     """
     rows = catalogue()
 
@@ -95,21 +95,21 @@ def _alarms(visit: Visit, records: Iterable[AlarmRecord]) -> list[Alarm]:
     found = []
     for record in sorted(records, key=rank):
         refusal = Refusal(code=record.code, fault=Fault.OUTAGE, facts=record.facts)
-        found.append(Alarm(record, refusal, next_step(visit, refusal)))
+        found.append(Alarm(record, refusal, next_step(request, refusal)))
     return found
 
 
-def _refusals(visit: Visit, counts: Iterable[tuple[str, int]]) -> list[dict[str, Any]]:
-    """Return the most frequent reasons for which packages were refused."""
+def _refusals(request: Visit, counts: Iterable[tuple[str, int]]) -> list[dict[str, Any]]:
+    """Return the most frequent reasons for refusing packages."""
     reasons = [(Refusal(code=code, fault=Fault.INPUT), count) for code, count in counts]
     return [
-        {"text": reason.title(visit.lang), "count": count}
+        {"text": reason.title(request.lang), "count": count}
         for reason, count in reasons[:_MOST_REFUSALS]
     ]
 
 
 def flows_of(rows: Iterable[Traffic]) -> dict[str, dict[str, Flow]]:
-    """Return the traffic by the sender's level and by lane; ``*`` is the total."""
+    """Sum up traffic by sender level and priority lane, with totals under the key ``*``."""
     flows = {level: {lane: Flow() for lane in ("*", *Lane)} for level in ("*", *Level)}
     for row in rows:
         level = row.sender_level if row.sender_level in flows else "*"

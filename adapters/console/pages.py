@@ -1,4 +1,4 @@
-"""The table of pages: path, permitted kinds of users, and handler."""
+"""The console's routing table, with the path, permitted roles and handler of each page."""
 
 from __future__ import annotations
 
@@ -32,7 +32,10 @@ _ALL: Final = (Kind.OPERATOR, Kind.AUDITOR)
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """A page; without ``kinds`` every signed-in user may see it."""
+    """The route of a console page.
+
+    If ``kinds`` is empty, every signed-in user may see the page.
+    """
 
     path: str
     make: Callable[[Visit], Answer]
@@ -47,7 +50,7 @@ class Page:
         object.__setattr__(self, "_pattern", re.compile(pattern))
 
     def names_in(self, path: str) -> dict[str, str] | None:
-        """Return the parameters in a path, or None if it is not this page's path."""
+        """Return the parameters in a URL path, or None if it does not match this route."""
         found = self._pattern.fullmatch(path)
         return found.groupdict() if found else None
 

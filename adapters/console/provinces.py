@@ -1,4 +1,4 @@
-"""Where each of the 34 provinces stands on a map of tiles, roughly as in the country."""
+"""The positions of Vietnam's 34 provinces on a tile map that approximates the geography."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from typing import Final, NamedTuple
 
 
 class Tile(NamedTuple):
-    """A province, or an archipelago that belongs to one."""
+    """A map tile for a province, or for an archipelago that belongs to a province."""
 
-    code: str  #: of the province by QĐ 20/2020
+    code: str  #: the province's code according to QĐ 20/2020
     name: str
     column: int
     row: int

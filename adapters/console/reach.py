@@ -1,4 +1,4 @@
-"""The page that tells which offices can be reached now: a map, provinces, and single offices."""
+"""The console page that shows which offices are reachable, on a map and in lists."""
 
 from __future__ import annotations
 
@@ -25,20 +25,26 @@ from axis.services.systems.reachability import (
     list_reach,
 )
 
-#: Offices on a page.
+#: Maximum number of offices on a page.
 SHOWN: Final = 500
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """A tile of the map, with the province that it shows; None: the directory has none."""
+    """A map tile with the reachability of its province's offices.
+
+    ``seen`` is None if the province is not in the directory.
+    """
 
     tile: Tile
     seen: ProvinceReach | None
 
     @property
     def reach(self) -> Reach:
-        """What the colour says: silent offices first, else what most offices are."""
+        """The status that sets the tile's colour.
+
+        It is silent if any office is silent, and otherwise the most common status.
+        """
         offices = self.seen.offices if self.seen else {}
         if offices.get(Reach.SILENT):
             return Reach.SILENT
@@ -47,30 +53,31 @@ class Place:
 
 @dataclass(frozen=True, slots=True)
 class SilentSystem:
-    """A silent system, and whom to call about it."""
+    """An unresponsive system with its offices and a contact to call."""
 
     system_id: str
     offices: Sequence[OfficeReach]
-    contact: ContactFact | None  #: of one of its offices, or of the nearest above it
+    #: contact of one of its offices, or of that office's nearest ancestor
+    contact: ContactFact | None
 
 
 def reach(visit: Visit) -> Answer:
-    """Show the map and the silent offices, or the offices of a province or in a state."""
+    """Show the reachability map and unreachable offices, or a filtered list of offices."""
     installation = visit.installation
-    question = Question(
+    query = Question(
         clock=installation.settings.clock, now=visit.now, directory=directory_of(visit)
     )
     code, system_id = visit.text("province", most=64), visit.text("system", most=64)
     chosen = visit.choice("state", [key.value for key in Reach])
     is_map = not (code or system_id or chosen)
     state = Reach.SILENT if is_map else Reach(chosen) if chosen else None
-    provinces = count_reach(installation.engine, question)
+    provinces = count_reach(installation.engine, query)
     systems = directory_of(visit).systems()
     if system_id and system_id not in systems:
         raise AxisError("system.unknown", system_id=system_id)
     offices = list_reach(
         installation.engine,
-        question,
+        query,
         province=code or None,
         system_id=system_id or None,
         reach=state,
@@ -96,12 +103,12 @@ def reach(visit: Visit) -> Answer:
     )
 
 
-def _by_system(visit: Visit, offices: Iterable[OfficeReach]) -> list[SilentSystem]:
-    """Return the silent systems with their offices, the one with the most offices first."""
+def _by_system(request: Visit, offices: Iterable[OfficeReach]) -> list[SilentSystem]:
+    """Group unreachable offices by system, largest group first."""
     found: dict[str, list[OfficeReach]] = {}
     for seen in offices:
         found.setdefault(seen.system_id or "", []).append(seen)
-    directory, now = directory_of(visit), visit.now
+    directory, now = directory_of(request), request.now
     systems = [
         SilentSystem(
             system_id,
@@ -114,7 +121,7 @@ def _by_system(visit: Visit, offices: Iterable[OfficeReach]) -> list[SilentSyste
 
 
 def _places(provinces: Sequence[ProvinceReach]) -> Iterator[Place]:
-    """Find the province of each tile by its code, in the form of QĐ 20 or QCVN 102."""
+    """Match each map tile to its province by a code in QĐ 20 or QCVN 102 format."""
     by_code = {
         seen.province.code.rpartition(".")[2]: seen
         for seen in provinces

@@ -1,4 +1,4 @@
-"""Renders templates to pages; all inserted values are escaped."""
+"""Render the console's HTML templates, escaping all inserted values."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from axis.services.accounts.console_accounts import Kind
 from axis.services.accounts.errors import SessionOverError
 from axis.services.accounts.sessions import form_token
 
-#: The menu's pages in order: path, Vietnamese and English title, kinds of users.
+#: The menu entries in order, each with its path, Vietnamese and English title, and permitted roles.
 _ALL: Final = frozenset({Kind.OPERATOR, Kind.AUDITOR})
 MENU: Final = (
     ("/", "Tổng quan", "Overview", _ALL),
@@ -42,25 +42,25 @@ MENU: Final = (
 
 
 def page(visit: Visit, template: str, *, status: int = 200, **values: Any) -> Answer:
-    """Render a template as an answer."""
+    """Render a template and return it as an HTTP response."""
     lang = visit.lang
     settings = visit.installation.settings.console
 
     def say(vi: str, en: str) -> str:
         return vi if lang == "vi" else en
 
-    person = visit.signed_in
+    user = visit.signed_in
     menu = [
         (path, say(vi, en), _is_current(visit.path, path))
         for path, vi, en, kinds in MENU
-        if person is not None and person.kind in kinds and not person.must_change
+        if user is not None and user.kind in kinds and not user.must_change
     ]
     text = (
         _environment()
         .get_template(template)
         .render(
             visit=visit,
-            person=person,
+            person=user,
             whose=_office_of(visit),
             lang=lang,
             say=say,
@@ -70,7 +70,7 @@ def page(visit: Visit, template: str, *, status: int = 200, **values: Any) -> An
             file=lambda name: visit.root + url_of(name),
             menu=menu,
             site=settings.name,
-            form_token=person.form_token if person else "",
+            form_token=user.form_token if user else "",
             now=visit.now,
             **values,
         )
@@ -79,11 +79,11 @@ def page(visit: Visit, template: str, *, status: int = 200, **values: Any) -> An
 
 
 def _office_of(visit: Visit) -> str:
-    """Return the name of the office whose documents the signed-in user sees; empty: of all."""
+    """Return the name of the office that the user is restricted to, or "" if unrestricted."""
     office_id = visit.signed_in.office_id if visit.signed_in else None
     if not office_id:
         return ""
-    with suppress(AxisError):  # this may be the page that tells that the database is away
+    with suppress(AxisError):  # this may be the error page for a database outage
         office = visit.installation.offices.current().directory.office(office_id, visit.now)
         return office.name if office else ""
     return ""
@@ -93,7 +93,7 @@ def refusal_page(visit: Visit, refusal: Refusal) -> Answer:
     """Return an error page with the reason and the next step."""
     visible = shown(refusal)
     status = status_of(refusal)
-    answer = page(
+    response = page(
         visit,
         "refused.html",
         status=status,
@@ -108,26 +108,26 @@ def refusal_page(visit: Visit, refusal: Refusal) -> Answer:
         extra.append(("retry-after", str(visible.facts.get("retry_after_s", 5))))
     if status == 405:
         extra.append(("allow", str(refusal.facts.get("expected", ""))))
-    return Answer(status=status, body=answer.body, headers=tuple(extra))
+    return Answer(status=status, body=response.body, headers=tuple(extra))
 
 
 def token_of(secret: str) -> str:
-    """Return the anti-forgery token of the sign-in form."""
+    """Return the CSRF token of the sign-in form."""
     return form_token(secret)
 
 
 def instant(at: datetime | None) -> str:
-    """Format an instant in Vietnam's time."""
+    """Format a timestamp in Vietnam's time zone, to the second."""
     return "–" if at is None else at.astimezone(VIETNAM).strftime("%d/%m/%Y %H:%M:%S")
 
 
 def short(at: datetime | None) -> str:
-    """Format an instant in Vietnam's time, to the minute."""
+    """Format a timestamp in Vietnam's time zone, to the minute."""
     return "–" if at is None else at.astimezone(VIETNAM).strftime("%d/%m/%Y %H:%M")
 
 
 def clock(at: datetime) -> str:
-    """Format a time of day in Vietnam."""
+    """Format the time of day in Vietnam's time zone."""
     return at.astimezone(VIETNAM).strftime("%H:%M")
 
 
@@ -147,7 +147,7 @@ def number(context: Context, value: float | None) -> str:
     return grouped if context.get("lang") == "en" else grouped.replace(",", ".")
 
 
-#: Seconds and names of the units of time, the largest first.
+#: The length in seconds and the labels of each time unit, the largest first.
 UNITS: Final = (
     (86400, ("ngày", "d")),
     (3600, ("giờ", "h")),
@@ -158,7 +158,7 @@ _LONG_S: Final = 600
 
 
 def span(value: timedelta | float | None, lang: Lang) -> str:
-    """Format a duration in its two largest units; from ten minutes on without seconds."""
+    """Format a duration in its two largest units, omitting seconds from ten minutes up."""
     if value is None:
         return "–"
     seconds = value.total_seconds() if isinstance(value, timedelta) else float(value)
@@ -176,22 +176,22 @@ def span(value: timedelta | float | None, lang: Lang) -> str:
     return " ".join(parts)
 
 
-#: The first telephone number in a text that people wrote, before an extension or another number.
+#: Matches the first telephone number in free text, up to an extension or another number.
 _TELEPHONE: Final = re.compile(r"\+?\d(?:[ .)-]{0,2}\d)*")
 
 
 def dialled(text: str) -> str:
-    """Return the digits that a telephone dials for a contact; empty if there are none."""
+    """Extract a dialable telephone number from free text, or return "" if there is none."""
     found = _TELEPHONE.search(text)
     return re.sub(r"[ .)-]", "", found[0]) if found else ""
 
 
-#: A command in a text of the catalogue: in backquotes, or after a colon up to the next clause.
+#: Matches a command in a catalogue message: in backquotes, or from a colon to the next clause.
 _COMMAND: Final = re.compile(r"`([^`]+)`|(?<=: )(axis [^;,()]+)")
 
 
 def commands(text: str) -> Markup:
-    """Mark the commands in a text, so that they can be told from its words."""
+    """Wrap the CLI commands in a message in ``<code>`` tags and escape the rest."""
     marked, end = Markup(), 0
     for found in _COMMAND.finditer(text):
         marked += escape(visible(text[end : found.start()]))
@@ -230,7 +230,7 @@ def _environment() -> Environment:
 
 
 def _finalize(value: object) -> object:
-    """Render None as empty text, and clean text that people wrote."""
+    """Render None as an empty string, and sanitise user-supplied text."""
     if value is None:
         return ""
     if type(value) is str:

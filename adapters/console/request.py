@@ -1,4 +1,4 @@
-"""One request to the console, with its user, language and validated fields."""
+"""An HTTP request to the console, with its user, language and validated fields."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ from axis.services.accounts.console_accounts import Kind
 from axis.services.accounts.errors import SessionOverError
 from axis.services.accounts.sessions import Person
 
-#: The largest form: several hundred selected deliveries.
+#: Maximum size of a form, enough for several hundred selected deliveries.
 FORM_BYTES: Final = 128 * 1024
 _FIELDS: Final = 2000
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 _UUID: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}", re.ASCII)
 
-#: Fields that choose documents; only their names are recorded.
+#: Fields that select documents. Only their names are written to the access log.
 _CRITERIA: Final = (
     *("cause", "document", "from", "need", "office", "older", "package", "province", "q"),
     *("receiver", "state", "system", "to"),
@@ -42,23 +42,26 @@ Fields = Mapping[str, Sequence[str]]
 
 @dataclass(slots=True)
 class Visit:
-    """A request to the console; there is no person on pages that need no sign-in."""
+    """An HTTP request to the web console.
+
+    It has no user on pages that require no sign-in.
+    """
 
     installation: Installation
     method: str
-    path: str  #: below the console's prefix, such as ``/search``
+    path: str  #: relative to the console's prefix, such as ``/search``
     now: datetime
     lang: Lang
     address: str
-    secure: bool  #: came over TLS
+    secure: bool  #: whether the request arrived over TLS
     cookies: Mapping[str, str]
     query: Fields
     form: Fields = field(default_factory=dict)
     names: Mapping[str, str] = field(default_factory=dict)  #: parameters in the path
     signed_in: Person | None = None
     request_id: str = ""
-    record: Callable[[Look], Future[None]] | None = None  #: records what the answer shows
-    recorded: Future[None] | None = None  #: done when that is recorded
+    record: Callable[[Look], Future[None]] | None = None  #: writes an access log entry
+    recorded: Future[None] | None = None  #: completes when the entry is written
 
     @property
     def person(self) -> Person:
@@ -72,24 +75,25 @@ class Visit:
         return self.signed_in
 
     def demand(self, *kinds: Kind) -> Person:
-        """Return the signed-in user, if they may see this page.
+        """Return the signed-in user after checking that they have one of the given roles.
 
         Raises:
             SessionOverError: nobody is signed in.
             AxisError: ``signin.forbidden``: this user may not see the page.
         """
-        person = self.person
-        if person.kind not in kinds:
-            kind = word(person.kind, self.lang)
-            raise AxisError("signin.forbidden", account=person.name, kind=kind)
-        return person
+        user = self.person
+        if user.kind not in kinds:
+            kind = word(user.kind, self.lang)
+            raise AxisError("signin.forbidden", account=user.name, kind=kind)
+        return user
 
     def shows(self, *packages: Package, delivery_ids: Sequence[UUID] = (), text: str = "") -> None:
-        """Record that the answer shows documents: these, or else a list that the fields choose.
+        """Write an access log entry for the documents that the response shows.
 
-        This goes on while the page is made; the answer is not sent before it is done.
+        The entry names the given documents, or else the list that the request's fields select. It
+        is written while the page is rendered, and the response is not sent until it is stored.
         """
-        look = Look(
+        entry = Look(
             who=self.person.name,
             action=f"/{self.path.split('/')[1]}",
             packages=packages,
@@ -100,21 +104,21 @@ class Visit:
             text=text or self.text("document", most=255) or self.text("package"),
         )
         assert self.record is not None  # noqa: S101  the application sets it
-        self.recorded = self.record(look)
+        self.recorded = self.record(entry)
 
     # --- fields ---
 
     def text(self, name: str, *, most: int = 200) -> str:
-        """Return a field of the form or else of the query; empty if absent.
+        """Return a text field from the form or else the query string, or "" if absent.
 
         Raises:
-            AxisError: ``http.parameter``: it is too long, or has characters that nobody types.
+            AxisError: ``http.parameter``: the value is too long or has control characters.
         """
         values = self.form.get(name) or self.query.get(name) or [""]
         return plain(name, values[-1], most).strip()
 
     def secret(self, name: str) -> str:
-        """Return a field exactly as typed, including blanks.
+        """Return a password field exactly as typed, including whitespace.
 
         Raises:
             AxisError: ``http.parameter``: as :meth:`text`.
@@ -139,7 +143,10 @@ class Visit:
         return found
 
     def instant(self, name: str, *, after: bool = False) -> datetime | None:
-        """Return the start of a day in Vietnam, or with ``after`` its end; None without a date."""
+        """Return the start (with ``after``, the end) of the day in a date field.
+
+        Days are in Vietnam's time zone. The result is None if the field is empty.
+        """
         day = self.day(name)
         if day is None:
             return None
@@ -147,7 +154,7 @@ class Visit:
         return begins + timedelta(days=1) if after else begins
 
     def choice(self, name: str, known: Sequence[str]) -> str:
-        """Return a field that must be one of the known values, or empty.
+        """Return a field that must be empty or one of the allowed values.
 
         Raises:
             AxisError: ``http.parameter``: it is another value.
@@ -158,7 +165,7 @@ class Visit:
         return text
 
     def integer(self, name: str, default: int, *, most: int) -> int:
-        """Return a whole number from 0 to ``most``.
+        """Return an integer field that must be between 0 and a given maximum.
 
         Raises:
             AxisError: ``http.parameter``: it is invalid.
@@ -171,10 +178,10 @@ class Visit:
         return int(text)
 
     def ids(self, name: str, *, most: int) -> tuple[UUID, ...]:
-        """Return the distinct ids in all fields of one name.
+        """Return the distinct UUIDs in a multi-valued field.
 
         Raises:
-            AxisError: ``http.parameter``: one is not a valid id, or there are too many.
+            AxisError: ``http.parameter``: a value is not a UUID, or there are too many.
         """
         values = self.form.get(name) or self.query.get(name) or []
         if len(values) > most:
@@ -182,7 +189,7 @@ class Visit:
         return tuple(dict.fromkeys(uuid_of(name, value) for value in values))
 
     def identifier(self, name: str) -> UUID:
-        """Return an id from the path.
+        """Return a UUID parameter from the URL path.
 
         Raises:
             AxisError: ``http.parameter``: it is invalid.
@@ -207,21 +214,21 @@ class Visit:
         return "set-cookie", "; ".join(words)
 
     def link(self, path: str, **changes: str | int | None) -> str:
-        """Return the URL of a console page with query fields; empty ones are omitted."""
+        """Return the URL of a console page with the given non-empty query parameters."""
         fields = {name: str(value) for name, value in changes.items() if value not in (None, "")}
         return f"{self.root}{quote(path)}" + (f"?{urlencode(fields)}" if fields else "")
 
     def here(self, **changes: str | int | None) -> str:
-        """Return this page's URL with changed query fields."""
-        now = {name: values[-1] for name, values in self.query.items() if name != "lang"}
-        return self.link(self.path, **(now | changes))
+        """Return the current page's URL with some query parameters changed."""
+        current = {name: values[-1] for name, values in self.query.items() if name != "lang"}
+        return self.link(self.path, **(current | changes))
 
 
 def plain(name: str, value: str, most: int) -> str:
-    """Return a value after checking its length and characters.
+    """Validate the length and characters of a field value, and return the value.
 
     Raises:
-        AxisError: ``http.parameter``: it is too long, or has characters that nobody types.
+        AxisError: ``http.parameter``: the value is too long or has control characters.
     """
     if len(value) > most:
         raise AxisError("http.parameter", name=name, reason=f"≤ {most}")
@@ -231,7 +238,7 @@ def plain(name: str, value: str, most: int) -> str:
 
 
 def uuid_of(name: str, text: str) -> UUID:
-    """Parse an id.
+    """Parse a UUID from a request parameter.
 
     Raises:
         AxisError: ``http.parameter``: it is invalid.
@@ -242,7 +249,7 @@ def uuid_of(name: str, text: str) -> UUID:
 
 
 def fields_of(raw: bytes) -> dict[str, list[str]]:
-    """Parse the fields of a query or form.
+    """Parse the fields of a query string or URL-encoded form.
 
     Raises:
         AxisError: ``http.parameter``: it is malformed, or has too many fields.
@@ -274,7 +281,7 @@ def cookies_of(scope: Scope) -> dict[str, str]:
 
 
 async def form_of(scope: Scope, receive: Receive, *, patience_s: float) -> dict[str, list[str]]:
-    """Return the fields of a submitted form.
+    """Read and parse the fields of a submitted form.
 
     Raises:
         AxisError: it is invalid.

@@ -1,4 +1,4 @@
-"""HTTP answers of the console: pages, redirects and file downloads, with security headers."""
+"""The console's HTTP responses (pages, redirects and downloads), with security headers."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ ALWAYS: Final = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answer:
-    """An HTTP answer, ready to send."""
+    """An HTTP response of the web console."""
 
     body: bytes = b""
     status: int = 200
@@ -33,7 +33,7 @@ class Answer:
     headers: tuple[tuple[str, str], ...] = field(default=())
 
     async def send(self, send: Send, *, with_body: bool = True) -> None:
-        """Send it."""
+        """Send the response through the ASGI interface."""
         headers = [
             ("content-type", self.media),
             ("content-length", str(len(self.body))),
@@ -56,10 +56,10 @@ def redirect(where: str, *headers: tuple[str, str]) -> Answer:
 
 
 def file(text: str, name: str, media: str = "text/plain; charset=utf-8") -> Answer:
-    """Return a file download."""
-    plain = "".join(
+    """Return a response that downloads text as a file."""
+    safe_name = "".join(
         letter if letter.isascii() and (letter.isalnum() or letter in "-_.") else "-"
         for letter in name
     )
-    headers = (("content-disposition", f'attachment; filename="{plain}"'),)
+    headers = (("content-disposition", f'attachment; filename="{safe_name}"'),)
     return Answer(body=text.encode(), media=media, headers=headers)

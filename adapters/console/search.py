@@ -22,26 +22,26 @@ ON_A_PAGE = 20
 def search(visit: Visit) -> Answer:
     """Show the search form and the documents that match."""
     text, office = visit.text("q"), visit.text("office")
-    standing = visit.choice("state", [state.value for state in Standing])
-    person = visit.person
-    listed = visit.installation.offices.current()
-    office_ids = offices_like(listed.names, office, visit.now) if office else ()
-    wanted = Wanted(
+    status = visit.choice("state", [state.value for state in Standing])
+    user = visit.person
+    snapshot = visit.installation.offices.current()
+    office_ids = offices_like(snapshot.names, office, visit.now) if office else ()
+    query = Wanted(
         text=text,
         office_ids=office_ids,
         since=visit.instant("from"),
         until=visit.instant("to", after=True),
-        standing=Standing(standing) if standing else None,
-        only_of=person.office_id if person.kind is Kind.VIEWER else None,
+        standing=Standing(status) if status else None,
+        only_of=user.office_id if user.kind is Kind.VIEWER else None,
     )
-    asked = not wanted.says_nothing or bool(office)
+    has_criteria = not query.says_nothing or bool(office)
     found: Found | None = None
     # Without this check, an unknown office name would match the documents of all offices.
-    if (asked and (office_ids or not office)) or (not asked and person.kind is Kind.VIEWER):
+    if (has_criteria and (office_ids or not office)) or (not has_criteria and user.kind is Kind.VIEWER):
         visit.shows(text=text)
         found = find(
             visit.installation.engine,
-            wanted,
+            query,
             after=_place(visit.text("after")),
             limit=ON_A_PAGE,
             also_words=visit.text("all") == "1",
@@ -52,7 +52,7 @@ def search(visit: Visit) -> Answer:
     return page(
         visit,
         "search.html",
-        asked=asked,
+        asked=has_criteria,
         found=found,
         office_count=len(office_ids),
         standings=list(Standing),
@@ -62,8 +62,8 @@ def search(visit: Visit) -> Answer:
     )
 
 
-def _written(place: Place) -> str:
-    text = json.dumps([place[0].isoformat(), str(place[1])])
+def _written(cursor: Place) -> str:
+    text = json.dumps([cursor[0].isoformat(), str(cursor[1])])
     return base64.urlsafe_b64encode(text.encode()).decode().rstrip("=")
 
 
@@ -72,9 +72,9 @@ def _place(text: str) -> Place | None:
         return None
     try:
         at, package_id = json.loads(base64.urlsafe_b64decode(text + "=" * (-len(text) % 4)))
-        place = (datetime.fromisoformat(at), UUID(package_id))
+        cursor = (datetime.fromisoformat(at), UUID(package_id))
     except (ValueError, TypeError, binascii.Error) as error:
         raise AxisError("http.parameter", name="after", reason="it is from no page") from error
-    if place[0].tzinfo is None:
+    if cursor[0].tzinfo is None:
         raise AxisError("http.parameter", name="after", reason="it is from no page")
-    return place
+    return cursor

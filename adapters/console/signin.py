@@ -1,4 +1,4 @@
-"""Signing in and out, and changing one's own password."""
+"""The console pages for signing in, signing out and changing the user's password."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def session_cookie(*, secure: bool) -> str:
 
 
 def terms_of(settings: Settings) -> Terms:
-    """Return how long sessions last."""
+    """Return the configured idle timeout and maximum lifetime of console sessions."""
     console = settings.console
     return Terms(
         idle=timedelta(minutes=console.idle_minutes), whole=timedelta(hours=console.session_hours)
@@ -42,7 +42,7 @@ def terms_of(settings: Settings) -> Terms:
 
 
 def demand_origin(scope: Scope) -> None:
-    """Check that a form was sent from this site, as far as the browser tells.
+    """Reject a form if the ``Sec-Fetch-Site`` header shows that another site sent it.
 
     Raises:
         AxisError: ``signin.form-forged``: another site sent it.
@@ -53,21 +53,21 @@ def demand_origin(scope: Scope) -> None:
 
 
 def sign_in(visit: Visit) -> Answer:
-    """Show the sign-in form, or check the submitted one."""
-    where = local(visit.root, visit.text("next", most=2000))
+    """Show the sign-in form, or verify the submitted credentials."""
+    next_url = local(visit.root, visit.text("next", most=2000))
     secret = visit.cookies.get(FORM_COOKIE) or secrets.token_urlsafe(24)
     values: dict[str, Any] = {
         "token": token_of(secret),
-        "next": where,
+        "next": next_url,
         "name": visit.text("name", most=64),
         "is_over": bool(visit.text("over")),
         "refusal": None,
         "has_openid": bool(visit.installation.settings.console.openid_issuer),
     }
-    kept = visit.build_cookie(FORM_COOKIE, secret, strict=True)
+    form_cookie = visit.build_cookie(FORM_COOKIE, secret, strict=True)
     if visit.method != "POST":
-        answer = page(visit, "signin.html", **values)
-        return Answer(body=answer.body, headers=(kept,))
+        response = page(visit, "signin.html", **values)
+        return Answer(body=response.body, headers=(form_cookie,))
     installation = visit.installation
     settings = installation.settings
     try:
@@ -81,10 +81,10 @@ def sign_in(visit: Visit) -> Answer:
         )
     except SigninDeniedError as error:
         values |= {"refusal": error.refusal, "is_over": False}
-        answer = page(visit, "signin.html", **values)
-        return Answer(status=401, body=answer.body, headers=(kept,))
+        response = page(visit, "signin.html", **values)
+        return Answer(status=401, body=response.body, headers=(form_cookie,))
     expired = visit.build_cookie(FORM_COOKIE, "", strict=True, lives_s=0)
-    return enter(visit, account, where, expired)
+    return enter(visit, account, next_url, expired)
 
 
 def enter(visit: Visit, account: AccountRecord, where: str, *headers: tuple[str, str]) -> Answer:
@@ -100,29 +100,29 @@ def enter(visit: Visit, account: AccountRecord, where: str, *headers: tuple[str,
 
 
 def leave(visit: Visit) -> Answer:
-    """Sign out."""
+    """End the user's session and redirect to the sign-in page."""
     sign_out(visit.installation.engine, visit.person.secret)
     expired = visit.build_cookie(session_cookie(secure=visit.secure), "", lives_s=0)
     return redirect(visit.link("/signin"), expired)
 
 
 def account(visit: Visit) -> Answer:
-    """Show the user's own account, or change its password."""
-    person = visit.person
+    """Show the user's account page, or change their password."""
+    user = visit.person
     if visit.method != "POST":
         return page(visit, "account.html", refusal=None, done=False, least=LEAST)
-    after = visit.secret("after")
+    new_password = visit.secret("after")
     error: AxisError | None = None
-    if not secrets.compare_digest(after.encode(), visit.secret("again").encode()):
+    if not secrets.compare_digest(new_password.encode(), visit.secret("again").encode()):
         error = AxisError("signin.passwords-differ")
     else:
         try:
             engine = visit.installation.engine
-            before = visit.secret("before")
-            change_password(engine, person.name, before, after, session=person.secret)
+            old_password = visit.secret("before")
+            change_password(engine, user.name, old_password, new_password, session=user.secret)
         except (SigninDeniedError, PasswordWeakError) as refused:
             error = refused
-    if error is None and person.must_change:
+    if error is None and user.must_change:
         return redirect(visit.link("/"))
     refusal = as_refusal(error) if error else None
     status = status_of(refusal) if refusal else 200
@@ -132,7 +132,7 @@ def account(visit: Visit) -> Answer:
 
 
 def local(root: str, where: str) -> str:
-    """Return a path within the console, or an empty text if the target is outside."""
-    is_ours = where == root or where.startswith((f"{root}/", f"{root}?"))
+    """Return a redirect target if it is a path within the console, and otherwise ""."""
+    is_internal = where == root or where.startswith((f"{root}/", f"{root}?"))
     is_plain = where.isascii() and where.isprintable() and not set(where) & set("\\; ")
-    return where if is_ours and is_plain and "//" not in where else ""
+    return where if is_internal and is_plain and "//" not in where else ""

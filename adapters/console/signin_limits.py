@@ -1,4 +1,4 @@
-"""Limits sign-in attempts before a password is checked."""
+"""Rate-limit sign-in attempts before any password is checked."""
 
 from __future__ import annotations
 
@@ -7,15 +7,16 @@ from typing import Final
 from adapters.gateway.limits import Limits, parse_rate
 from axis.errors import AxisError
 
-#: Factor for attempts on one account from all addresses, so that no one can lock out others.
+#: Multiplier for an account's limit across all addresses, so that one client cannot lock out
+#: others.
 _SHARED: Final = 10
 
 
 class Tries:
-    """Counts sign-in attempts by address, and by account over all addresses."""
+    """A rate limiter for sign-in attempts, per client address and per account."""
 
     def __init__(self, limits: Limits, rate: str) -> None:
-        """Read the rate.
+        """Parse the configured sign-in rate limit.
 
         Raises:
             AxisError: ``settings.invalid``: it is not of the form ``NUMBER/minute``.
@@ -25,12 +26,12 @@ class Tries:
         self._limits = limits
 
     def count(self, address: str, name: str) -> None:
-        """Count an attempt.
+        """Count a sign-in attempt against the rate limits.
 
         Raises:
             AxisError: ``signin.rate``: there were too many attempts.
         """
-        after = self._limits.count(self._own, "signin", address)
-        after = after or self._limits.count(self._shared, "signin account", name)
-        if after:
-            raise AxisError("signin.rate", retry_after_s=after)
+        retry_after_s = self._limits.count(self._own, "signin", address)
+        retry_after_s = retry_after_s or self._limits.count(self._shared, "signin account", name)
+        if retry_after_s:
+            raise AxisError("signin.rate", retry_after_s=retry_after_s)

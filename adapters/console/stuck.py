@@ -1,6 +1,6 @@
-"""The page of stuck deliveries, and the operator's actions on them: preview, confirm, record.
+"""The console pages that list stuck deliveries and preview and run operator actions.
 
-An action does the same as the command of the same name: it demands the same permission and leaves
+An action is equivalent to the command of the same name. It requires the same permission and writes
 the same records and ledger entries, under the name of the signed-in user.
 """
 
@@ -49,7 +49,7 @@ from axis.services.search.trace.waiting import Why
 from axis.services.systems.registry import known_id
 from axis.trust.roles import DUTIES, asks_for_two
 
-#: Deliveries on the page, the most that can be marked there, and the most in one action.
+#: The default page size, the maximum that can be selected on a page, and the maximum per action.
 ON_A_PAGE: Final = 100
 MOST: Final = 500
 MOST_AT_ONCE: Final = 10_000
@@ -64,7 +64,7 @@ CONTACT_COLUMNS: Final = (
         *("Điện thoại", "Thư điện tử", "Đầu mối thuộc"),
     ),
 )
-#: Deliveries that are listed below the totals before a group is opened, or for a refusal.
+#: Number of deliveries listed below the totals before a group is opened, or for each error.
 _OLDEST: Final = 10
 _GROUPS: Final = 20
 _AGES: Final = {"1h": 1, "4h": 4, "1d": 24, "3d": 72, "7d": 168}
@@ -73,7 +73,7 @@ _STATES: Final = ("held", "parked", "routed", "offered", "fetched")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Row:
-    """A stuck delivery."""
+    """A table row for a stuck delivery."""
 
     found: Found
     sender: Named | None
@@ -82,23 +82,26 @@ class Row:
 
 
 def stuck(visit: Visit) -> Answer:
-    """Count the deliveries that need a person; with a filter, list them too, oldest first."""
+    """Show totals of the deliveries that need an operator, and list the oldest.
+
+    With a filter, the matching deliveries are listed, oldest first.
+    """
     by = By(visit.choice("by", list(By)) or By.CAUSE)
-    engine, clock = visit.installation.engine, visit.installation.settings.clock
+    engine, scheduler_settings = visit.installation.engine, visit.installation.settings.clock
     chosen = _filter(visit)
     is_filtered = bool(chosen.facts())
-    usual = ON_A_PAGE if is_filtered else _OLDEST
-    most = visit.integer("limit", usual, most=MOST) or usual
-    found = list_stuck(engine, chosen, clock, now=visit.now, lang=visit.lang, limit=most + 1)
+    default_limit = ON_A_PAGE if is_filtered else _OLDEST
+    limit = visit.integer("limit", default_limit, most=MOST) or default_limit
+    found = list_stuck(engine, chosen, scheduler_settings, now=visit.now, lang=visit.lang, limit=limit + 1)
     visit.shows()
-    rows = _rows(visit, found.deliveries[:most], found.why)
+    rows = _rows(visit, found.deliveries[:limit], found.why)
     return page(
         visit,
         "stuck.html",
         rows=rows,
         same_why=_same_why(rows),
-        more=len(found.deliveries) > most,
-        most=most,
+        more=len(found.deliveries) > limit,
+        most=limit,
         totals=totals_of(visit, chosen, by, most=_GROUPS),
         ways=list(By),
         is_filtered=is_filtered,
@@ -116,44 +119,45 @@ def stuck(visit: Visit) -> Answer:
     )
 
 
-def _filter(visit: Visit) -> Filter:
-    """Return the filter in the fields of a request.
+def _filter(request: Visit) -> Filter:
+    """Build a delivery filter from the fields of a request.
 
     Raises:
-        OfficeUnknownError: it names an office that does not exist.
-        AxisError: ``system.unknown``, ``document.unknown``: likewise; an empty list would look as
-            if nothing waited. ``http.parameter``: a field is invalid.
+        OfficeUnknownError: the filter names an office that does not exist.
+        AxisError: ``system.unknown``, ``document.unknown``: the system or document does not exist.
+            An empty list would wrongly suggest that nothing is pending. ``http.parameter``: a field
+            is invalid.
     """
-    state = visit.choice("state", _STATES)
-    package = visit.text("package", most=36)
-    age = visit.choice("older", tuple(_AGES))
-    document = visit.text("document", most=255)
+    state = request.choice("state", _STATES)
+    package = request.text("package", most=36)
+    age = request.choice("older", tuple(_AGES))
+    document = request.text("document", most=255)
     if document:
-        demand_document(visit.installation.engine, document)
-    office = visit.text("office", most=64)
-    is_code = bool(directory_of(visit).holders(office))
+        demand_document(request.installation.engine, document)
+    office = request.text("office", most=64)
+    is_code = bool(directory_of(request).holders(office))
     chosen = Filter(
-        system_id=_system(visit),
+        system_id=_system(request),
         address=office if is_code else None,
         states=(State(state),) if state else (),
-        office_ids=_offices(visit, "" if is_code else office),
-        cause=visit.choice("cause", (*CAUSES, *WAITING)) or None,
+        office_ids=_offices(request, "" if is_code else office),
+        cause=request.choice("cause", (*CAUSES, *WAITING)) or None,
         document=document or None,
         package_id=uuid_of("package", package) if package else None,
-        before=visit.now - timedelta(hours=_AGES[age]) if age else None,
+        before=request.now - timedelta(hours=_AGES[age]) if age else None,
     )
-    if chosen.facts() and visit.choice("need", ("yes",)):
-        return replace(chosen, in_need=in_need(visit.installation.settings.clock, visit.now))
+    if chosen.facts() and request.choice("need", ("yes",)):
+        return replace(chosen, in_need=in_need(request.installation.settings.clock, request.now))
     return chosen
 
 
-def _scope(visit: Visit) -> list[tuple[str, str, str]]:
-    """Return the fields that restrict the page and that its form does not show.
+def _scope(request: Visit) -> list[tuple[str, str, str]]:
+    """Return the active filters that have no input in the page's form.
 
-    These are the field, its value, and what it means for people.
+    Each item is the field's name, its value and its display label.
     """
-    name = by_code(directory_of(visit), visit.now)
-    fields = chosen_fields(visit)
+    name = by_code(directory_of(request), request.now)
+    fields = chosen_fields(request)
     return [
         (field, fields[field], str(name(fields[field])) if field != "package" else "")
         for field in ("province", "receiver", "package")
@@ -162,13 +166,13 @@ def _scope(visit: Visit) -> list[tuple[str, str, str]]:
 
 
 def _same_why(rows: Sequence[Row]) -> Why | None:
-    """Return the reason that all rows have in common, which is then said once."""
+    """Return the delay reason that all rows share, so that it can be shown only once."""
     reasons = {row.addressee.why for row in rows}
     return reasons.pop() if len(rows) > 1 and len(reasons) == 1 else None
 
 
 def contacts(visit: Visit) -> Answer:
-    """Return a list of the offices whose deliveries wait, with whom to call, for spreadsheets."""
+    """Return a CSV file with the contact details of offices that have pending deliveries."""
     installation = visit.installation
     offices = waiting_offices(
         installation.engine,
@@ -201,79 +205,80 @@ def _contact_row(office: WaitingOffice) -> Sequence[object]:
     )
 
 
-def _system(visit: Visit) -> str | None:
-    """Return the id of the system that a request names by its id, or by words of its name.
+def _system(request: Visit) -> str | None:
+    """Return the id of the system that a request selects by id or by part of its name.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system, or several.
     """
-    text = visit.text("system", most=64)
-    systems = directory_of(visit).systems()
+    text = request.text("system", most=64)
+    systems = directory_of(request).systems()
     if not text or text in systems:
         return text or None
     found = [key for key, system in systems.items() if fold(text) in fold(system.name)]
     if len(found) == 1:
         return found[0]
-    return known_id(visit.installation.engine, text)  # it may be newer than the cached directory
+    return known_id(request.installation.engine, text)  # it may be newer than the cached directory
 
 
-def _offices(visit: Visit, name: str) -> tuple[str, ...]:
-    """Return the ids of the offices that a request names, by code, province or words of a name.
+def _offices(request: Visit, name: str) -> tuple[str, ...]:
+    """Return the ids of the offices that a request selects by code, province or name.
 
     Raises:
         OfficeUnknownError: there is no such office.
     """
-    listed = visit.installation.offices.current()
+    snapshot = request.installation.offices.current()
     wanted: list[Collection[str]] = []
     for field in ("receiver", "province"):
-        if code := visit.text(field, most=64):
-            holders = {holder.office_id for holder in listed.directory.holders(code)}
+        if code := request.text(field, most=64):
+            holders = {holder.office_id for holder in snapshot.directory.holders(code)}
             is_province = field == "province" and holders
-            wanted.append(offices_below(listed.directory, holders) if is_province else holders)
+            wanted.append(offices_below(snapshot.directory, holders) if is_province else holders)
     if name:
-        wanted.append(offices_like(listed.names, name, visit.now))
+        wanted.append(offices_like(snapshot.names, name, request.now))
     if not wanted:
         return ()
     if not all(wanted):
-        unknown = name or visit.text("receiver", most=64) or visit.text("province", most=64)
-        raise OfficeUnknownError(code=unknown, at=visit.now.isoformat())
-    # The empty id is that of no office, while no ids at all would mean every office.
+        unknown = name or request.text("receiver", most=64) or request.text("province", most=64)
+        raise OfficeUnknownError(code=unknown, at=request.now.isoformat())
+    # The empty id matches no office, whereas an empty tuple would match every office.
     return tuple(sorted(set(wanted[0]).intersection(*wanted[1:]))) or ("",)
 
 
 def preview(visit: Visit) -> Answer:
-    """Show which deliveries an action would affect, and ask for the reason; changes nothing.
+    """Show which deliveries an operator action would affect, and ask for a reason.
 
-    A link to it selects all deliveries that match a filter; the form of the list, the marked ones.
+    Nothing is changed. A link to this page selects all deliveries that match a filter. The form on
+    the list page selects the checked deliveries.
     """
-    order = _order(visit, is_draft=visit.method != "POST")
-    selected = _selected(visit)
-    demand(visit.installation.engine, _duty(visit, order, selected))
+    action_request = _order(visit, is_draft=visit.method != "POST")
+    selection = _selected(visit)
+    demand(visit.installation.engine, _duty(visit, action_request, selection))
     visit.shows(delivery_ids=visit.ids("id", most=MOST))
     cause = {**CAUSES, **WAITING}.get(visit.text("cause"))
     name = by_code(directory_of(visit), visit.now)
     return page(
         visit,
         "preview.html",
-        rows=_rows(visit, selected.deliveries[:_GROUPS], {}),
-        deaf=_not_told(visit, order, selected),
+        rows=_rows(visit, selection.deliveries[:_GROUPS], {}),
+        deaf=_not_told(visit, action_request, selection),
         contacts=visit.link("/stuck/contacts", **chosen_fields(visit)),
-        count=len(selected.deliveries),
-        order=order,
-        reason=order.why or (cause.of(visit.lang) if cause else ""),
-        act_word=act_word(order.act, visit.lang),
-        fields=selected.fields,
-        to=name(order.to) if order.to else None,
-        successors=_successors(visit, selected) if order.act is Act.REDIRECT else [],
-        gone=selected.asked - len(selected.deliveries),
-        most=MOST_AT_ONCE if selected.asked >= MOST_AT_ONCE else None,
+        count=len(selection.deliveries),
+        order=action_request,
+        reason=action_request.why or (cause.of(visit.lang) if cause else ""),
+        act_word=act_word(action_request.act, visit.lang),
+        fields=selection.fields,
+        to=name(action_request.to) if action_request.to else None,
+        successors=_successors(visit, selection) if action_request.act is Act.REDIRECT else [],
+        gone=selection.asked - len(selection.deliveries),
+        most=MOST_AT_ONCE if selection.asked >= MOST_AT_ONCE else None,
     )
 
 
-def _successors(visit: Visit, selected: Selected) -> list[Named]:
-    """Return the offices that came after the addressed ones, to which most are redirected."""
-    directory = directory_of(visit)
-    records = map(directory.record, {match.delivery.office_id for match in selected.deliveries})
+def _successors(request: Visit, selection: Selected) -> list[Named]:
+    """Return the successors of the addressed offices, the usual targets of a redirect."""
+    directory = directory_of(request)
+    records = map(directory.record, {match.delivery.office_id for match in selection.deliveries})
     found = {
         fact.successor_id
         for record in records
@@ -281,60 +286,62 @@ def _successors(visit: Visit, selected: Selected) -> list[Named]:
         for fact in record.successions
         if fact.successor_id not in (None, record.office_id)
     }
-    name = by_id(directory, visit.now)
+    name = by_id(directory, request.now)
     return sorted(name(office_id) for office_id in found if office_id)
 
 
-def _not_told(visit: Visit, order: Order, selected: Selected) -> list[str]:
-    """Return the names of the systems that fetch by themselves, so that telling is in vain."""
+def _not_told(request: Visit, order: Order, selection: Selected) -> list[str]:
+    """Return the names of the selected polling systems, which a retry cannot notify."""
     if order.act is not Act.RETRY:
         return []
-    systems = {match.delivery.system_id for match in selected.deliveries} - {None}
-    directory = directory_of(visit)
-    found = polling_systems(visit.installation.engine, [key for key in systems if key])
+    systems = {match.delivery.system_id for match in selection.deliveries} - {None}
+    directory = directory_of(request)
+    found = polling_systems(request.installation.engine, [key for key in systems if key])
     return [system.name if (system := directory.system(key)) else key for key in found]
 
 
 def act(visit: Visit) -> Answer:
-    """Execute an action and record it."""
-    order = _order(visit)
-    selected = _selected(visit)
+    """Execute an operator action on the selected deliveries and record it."""
+    action_request = _order(visit)
+    selection = _selected(visit)
     installation = visit.installation
-    duty = _duty(visit, order, selected)
+    admin_command = _duty(visit, action_request, selection)
     begin(
         installation.engine,
         installation.sealer,
-        duty,
-        two_persons=asks_for_two(duty.command, installation.settings.people.two_persons),
+        admin_command,
+        two_persons=asks_for_two(admin_command.command, installation.settings.people.two_persons),
         now=visit.now,
     )
-    done = perform(
+    result = perform(
         installation.engine,
         installation.sealer,
-        order,
-        selected.ids,
-        chosen=dict(selected.arguments),
+        action_request,
+        selection.ids,
+        chosen=dict(selection.arguments),
         act_id=uuid4(),
         now=visit.now,
     )
-    matches = {match.delivery.id: match for match in selected.deliveries}
+    matches = {match.delivery.id: match for match in selection.deliveries}
     refused: dict[tuple[str, str], list[Found | None]] = {}
-    for key, refusal in done.refused:
+    for key, refusal in result.refused:
         reason = refusal.text(visit.lang), refusal.hint(visit.lang)
         refused.setdefault(reason, []).append(matches.get(key))
-    return page(visit, "done.html", order=order, done=done, refused=refused, most=_OLDEST)
+    return page(visit, "done.html", order=action_request, done=result, refused=refused, most=_OLDEST)
 
 
-def _order(visit: Visit, *, is_draft: bool = False) -> Order:
-    """Return the action; a draft may lack the reason and the office to redirect to.
+def _order(request: Visit, *, is_draft: bool = False) -> Order:
+    """Parse the requested operator action from the fields of a request.
+
+    A draft may lack the reason and the office to redirect to.
 
     Raises:
         AxisError: ``http.parameter``: a field is absent or invalid.
         RecipientUnknownError: no office has or ever had the code to redirect to.
     """
-    which = visit.choice("act", [action.value for action in Act])
-    reason = visit.text("why", most=500)
-    to = visit.text("to", most=64)
+    which = request.choice("act", [action.value for action in Act])
+    reason = request.text("why", most=500)
+    to = request.text("to", most=64)
     if not which:
         raise AxisError("http.parameter", name="act", reason=", ".join(Act))
     if not is_draft and len(reason) < 3:
@@ -342,29 +349,30 @@ def _order(visit: Visit, *, is_draft: bool = False) -> Order:
     if not is_draft and (which == Act.REDIRECT.value) != bool(to):
         raise AxisError("http.parameter", name="to", reason="redirect")
     if to:
-        demand_address(visit.installation.engine, to)
-    return Order(act=Act(which), who=visit.person.name, why=reason, to=to or None)
+        demand_address(request.installation.engine, to)
+    return Order(act=Act(which), who=request.person.name, why=reason, to=to or None)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Selected:
-    """The deliveries that an action is for."""
+    """The deliveries selected for an operator action."""
 
     ids: Sequence[UUID]
-    deliveries: Sequence[Found]  #: those that exist
-    asked: int  #: how many were marked, or match
+    deliveries: Sequence[Found]  #: the selected deliveries that exist
+    asked: int  #: number of deliveries that were checked or that match
     arguments: Mapping[str, object]  #: for the records of the action
     fields: Sequence[tuple[str, str]]  #: the form fields that select them again
 
 
-def _selected(visit: Visit) -> Selected:
-    """Return the marked deliveries; without marks, all that match the filter in the request.
+def _selected(request: Visit) -> Selected:
+    """Return the checked deliveries or, if there are none, all that match the filter.
 
     Raises:
-        AxisError: ``http.parameter``: neither marks nor a filter are given, or they are invalid.
+        AxisError: ``http.parameter``: the request has neither checked deliveries nor a filter, or
+            they are invalid.
     """
-    engine = visit.installation.engine
-    ids = visit.ids("id", most=MOST)
+    engine = request.installation.engine
+    ids = request.ids("id", most=MOST)
     if ids:
         found = find_deliveries(engine, Filter(ids=ids), limit=MOST)
         return Selected(
@@ -374,8 +382,8 @@ def _selected(visit: Visit) -> Selected:
             arguments=Filter(ids=ids).facts(),
             fields=[("id", str(delivery_id)) for delivery_id in ids],
         )
-    fields = chosen_fields(visit)
-    chosen = _filter(visit)
+    fields = chosen_fields(request)
+    chosen = _filter(request)
     if not chosen.facts():
         raise AxisError("http.parameter", name="id", reason="≥ 1")
     found = find_deliveries(engine, chosen, limit=MOST_AT_ONCE)
@@ -388,15 +396,15 @@ def _selected(visit: Visit) -> Selected:
     )
 
 
-def _duty(visit: Visit, order: Order, selected: Selected) -> Duty:
+def _duty(request: Visit, order: Order, selection: Selected) -> Duty:
     command = order.act.value
-    arguments = dict(selected.arguments)
+    arguments = dict(selection.arguments)
     if "ids" in arguments:
         arguments = {"delivery_ids": arguments["ids"]}
     if order.to:
         arguments["to"] = order.to
     return Duty(
-        who=visit.person.name,
+        who=request.person.name,
         role=DUTIES[command],
         command=command,
         arguments=arguments,
@@ -404,8 +412,8 @@ def _duty(visit: Visit, order: Order, selected: Selected) -> Duty:
     )
 
 
-def _rows(visit: Visit, matches: Sequence[Found], why: Mapping[UUID, Why]) -> list[Row]:
-    name = by_code(directory_of(visit), visit.now)
+def _rows(request: Visit, matches: Sequence[Found], why: Mapping[UUID, Why]) -> list[Row]:
+    name = by_code(directory_of(request), request.now)
     return [
         Row(
             found=match,
@@ -415,7 +423,7 @@ def _rows(visit: Visit, matches: Sequence[Found], why: Mapping[UUID, Why]) -> li
                 name=name(match.delivery.address),
                 why=why.get(match.delivery.id),
             ),
-            waits=visit.now - match.delivery.routed_at,
+            waits=request.now - match.delivery.routed_at,
         )
         for match in matches
     ]

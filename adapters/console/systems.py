@@ -1,4 +1,4 @@
-"""The page of eOffice systems: their state, waiting deliveries and credentials."""
+"""The console page of eOffice systems, with their status, backlog and credentials."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from axis.services.systems.registry import SystemStatus, list_systems
 
 
 def systems(visit: Visit) -> Answer:
-    """List the systems, those that need attention first."""
+    """List the eOffice systems, with failing and unresponsive systems first."""
     installation = visit.installation
     statuses = list_systems(installation.engine, visit.now, directory=directory_of(visit))
 

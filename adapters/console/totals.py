@@ -15,9 +15,9 @@ from axis.services.deliveries.totals import SET_ASIDE, By, Count, Group, count_s
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Line:
-    """A group, where its deliveries are listed, and where to act on all of them.
+    """A group of stuck deliveries, with links to list them and to act on all of them.
 
-    Where only the receivers can act, there is a list of whom to call instead.
+    If only the receivers can act, the row links to a list of their contacts instead.
     """
 
     group: Group
@@ -29,7 +29,7 @@ class Line:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Totals:
-    """The largest groups, how many others there are, and all deliveries together."""
+    """The largest groups of stuck deliveries, the number of other groups, and the total."""
 
     by: By
     lines: Sequence[Line]
@@ -38,7 +38,7 @@ class Totals:
 
 
 def totals_of(visit: Visit, chosen: Filter, by: By, *, most: int, is_brief: bool = False) -> Totals:
-    """Count the deliveries that match a filter; without one, those that need a person."""
+    """Count the deliveries that match a filter or, by default, that need an operator."""
     installation = visit.installation
     found = count_stuck(
         installation.engine,
@@ -49,19 +49,19 @@ def totals_of(visit: Visit, chosen: Filter, by: By, *, most: int, is_brief: bool
         directory=directory_of(visit),
         is_brief=is_brief,
     )
-    kept = chosen_fields(visit)
+    filter_fields = chosen_fields(visit)
     if not chosen.facts():
-        kept["need"] = "yes"
+        filter_fields["need"] = "yes"
     return Totals(
         by=by,
-        lines=[_line(visit, group, by, kept) for group in found.groups[:most]],
+        lines=[_line(visit, group, by, filter_fields) for group in found.groups[:most]],
         others=max(0, len(found.groups) - most),
         all=found.all,
     )
 
 
 def chosen_fields(visit: Visit) -> dict[str, str]:
-    """Return the fields of a request that restrict which deliveries it is about."""
+    """Return the non-empty delivery filter fields of a request."""
     found = {name: visit.text(name, most=255) for name in _FILTERS}
     return {name: value for name, value in found.items() if value}
 
@@ -72,7 +72,7 @@ _FILTERS = (
     *("state", "cause", "older", "package", "need"),
 )
 
-#: The query field that restricts the page to a group.
+#: For each grouping, the query field that restricts the page to one group.
 _FIELDS: Mapping[By, str] = {
     By.CAUSE: "cause",
     By.SYSTEM: "system",
@@ -80,7 +80,7 @@ _FIELDS: Mapping[By, str] = {
     By.PROVINCE: "province",
 }
 
-#: How the deliveries of a group are counted when it is opened.
+#: For each grouping, the next grouping to use when a group is opened.
 _THEN: Mapping[By, By] = {
     By.CAUSE: By.SYSTEM,
     By.SYSTEM: By.OFFICE,
@@ -89,21 +89,21 @@ _THEN: Mapping[By, By] = {
 }
 
 
-def _line(visit: Visit, group: Group, by: By, kept: Mapping[str, str]) -> Line:
+def _line(request: Visit, group: Group, by: By, filter_fields: Mapping[str, str]) -> Line:
     if group.code == SET_ASIDE or (group.code is None and by is not By.SYSTEM):
         return Line(group=group, link=None, act=None, act_link=None)
     if group.code is None:
-        chosen = {**kept, "cause": "no-system"}
+        chosen = {**filter_fields, "cause": "no-system"}
     else:
-        chosen = {**kept, _FIELDS[by]: group.code}
-    act_link = visit.link("/stuck/preview", **chosen, act=group.act) if group.act else None
-    # Offices without a system have none to be counted by.
-    then = By.PROVINCE if by is By.CAUSE and group.code == "no-system" else _THEN[by]
-    is_theirs = group.cause is not None and group.cause.owner is Owner.RECEIVER
+        chosen = {**filter_fields, _FIELDS[by]: group.code}
+    act_link = request.link("/stuck/preview", **chosen, act=group.act) if group.act else None
+    # Offices without a system cannot be grouped by system.
+    next_grouping = By.PROVINCE if by is By.CAUSE and group.code == "no-system" else _THEN[by]
+    is_receiver_problem = group.cause is not None and group.cause.owner is Owner.RECEIVER
     return Line(
         group=group,
-        link=visit.link("/stuck", **chosen, by=then),
-        contacts=visit.link("/stuck/contacts", **chosen) if is_theirs else None,
+        link=request.link("/stuck", **chosen, by=next_grouping),
+        contacts=request.link("/stuck/contacts", **chosen) if is_receiver_problem else None,
         act=group.act,
         act_link=act_link,
     )

@@ -1,1 +1,1 @@
-"""The enrolment API: one path, open to offices with a one-time code."""
+"""The enrollment API, a single endpoint for offices that have a one-time code."""

@@ -1,4 +1,4 @@
-"""``POST /enroll``: an office requests enrolment, gets its credentials, and renews them later."""
+"""Handle ``POST /enroll``, where an office enrolls, gets its credentials and renews them."""
 
 from __future__ import annotations
 
@@ -27,46 +27,47 @@ _MOST_BYTES: Final = 64 * 1024
 
 
 class RequestBody(msgspec.Struct, frozen=True, kw_only=True):
-    """What an office sends."""
+    """The JSON body of an enrollment or renewal request."""
 
-    code: str  #: the one-time code, or later the token in use, to renew it
+    code: str  #: the one-time code or, for a renewal, the current token
     at: str
     proof: str
     algorithm: str
     request: str | None = None
     certificate: str | None = None
-    token_sha256: str = ""  #: of the secret part of the token that the office has made
+    token_sha256: str = ""  #: hash of the secret part of the token that the office generated
 
 
 class Standing(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """How an enrolment stands; the certificate comes once it is approved.
+    """The status of an enrollment, including the certificate once it is approved.
 
-    The token comes with it if the office has made none.
+    It also includes a token if the office did not generate its own.
     """
 
-    state: str  #: requested or approved; with a token in use: renewed, or current
+    state: str  #: requested or approved; for a renewal, renewed or current
     fingerprint: str
     certificate: str = ""
     token: str = ""
 
 
 def make_app(installation: Installation, limits: Limits) -> ASGIApp:
-    """Return the enrolment API."""
+    """Create the ASGI application of the enrollment API."""
 
     async def app(scope: Scope, receive: Receive, send: Send) -> None:
         if scope["method"] != "POST":
             raise AxisError("http.method", expected="POST", got=scope["method"])
-        # Counted apart: an office can enrol beside a system that calls with a wrong secret.
-        guesser = (client_address(scope), "/enroll")
-        limits.refuse_guessing(*guesser)
+        # Failures are counted separately, so that an office can enroll from the same address as a
+        # system that uses a wrong secret.
+        rate_limit_key = (client_address(scope), "/enroll")
+        limits.refuse_guessing(*rate_limit_key)
         try:
-            asking = _read(await _body_of(scope, receive, installation))
-            standing = await installation.in_thread(_answer, installation, asking)
+            request = _read(await _body_of(scope, receive, installation))
+            result = await installation.in_thread(_answer, installation, request)
         except AxisError:
-            limits.demand_anonymous(*guesser)  # slows down guessing of codes
+            limits.demand_anonymous(*rate_limit_key)  # slows down guessing of codes
             raise
-        body = msgspec.json.encode(standing)
-        status = 200 if standing.certificate else 202
+        body = msgspec.json.encode(result)
+        status = 200 if result.certificate else 202
         headers = [
             (b"content-type", b"application/json"),
             (b"content-length", str(len(body)).encode()),
@@ -77,16 +78,16 @@ def make_app(installation: Installation, limits: Limits) -> ASGIApp:
     return app
 
 
-def _answer(installation: Installation, asking: RequestBody) -> Standing:
+def _answer(installation: Installation, request: RequestBody) -> Standing:
     now, days = installation.now(), installation.settings.access.token_days
 
     def read() -> ValidRequest:
-        return read_request(**msgspec.structs.asdict(asking), now=now)
+        return read_request(**msgspec.structs.asdict(request), now=now)
 
-    if asking.code.startswith(TOKEN_PREFIX):
+    if request.code.startswith(TOKEN_PREFIX):
         renewed = renew(
             installation.engine,
-            asking.code,
+            request.code,
             read,
             now=now,
             token_days=days,
@@ -94,7 +95,7 @@ def _answer(installation: Installation, asking: RequestBody) -> Standing:
         )
         state = "renewed" if renewed.is_new else "current"
         return Standing(state=state, fingerprint="", certificate=_pem(renewed.certificate))
-    found = submit_request(installation.engine, asking.code, read, now=now, token_days=days)
+    found = submit_request(installation.engine, request.code, read, now=now, token_days=days)
     if isinstance(found, Collected):
         certificate = _pem(read_der(found.certificate_der))
         return Standing(

@@ -24,7 +24,7 @@ def completion(context: click.Context, shell: str) -> None:
     from click.shell_completion import get_completion_class
 
     kind = get_completion_class(shell)
-    assert kind is not None  # noqa: S101  the choice above names those that click has
+    assert kind is not None  # noqa: S101  click supports every shell in the choice above
     program = context.find_root()
-    made = kind(program.command, {}, "axis", "_AXIS_COMPLETE")
-    click.echo(kind.source_template % made.source_vars())
+    completer = kind(program.command, {}, "axis", "_AXIS_COMPLETE")
+    click.echo(kind.source_template % completer.source_vars())

@@ -152,7 +152,7 @@ def _key(session: Session) -> bytes:
     return read_key_file(session.settings.path(session.settings.access.key))
 
 
-def _tell(session: Session, given: NewSecrets, *, as_json: bool) -> None:
+def _tell(session: Session, new_secrets: NewSecrets, *, as_json: bool) -> None:
     import sys
 
     import segno
@@ -161,19 +161,19 @@ def _tell(session: Session, given: NewSecrets, *, as_json: bool) -> None:
     from axis.services.installation.resources import console_url
 
     settings = session.settings
-    uri = totp_uri(given.totp, name=given.name, issuer=settings.console.name)
-    said = {
-        "name": given.name,
-        "password": given.password,
-        "totp": given.totp,
+    uri = totp_uri(new_secrets.totp, name=new_secrets.name, issuer=settings.console.name)
+    credentials = {
+        "name": new_secrets.name,
+        "password": new_secrets.password,
+        "totp": new_secrets.totp,
         "uri": uri,
         "url": console_url(settings),
     }
     if as_json:
-        show_object(said)
+        show_object(credentials)
         return
     show_rows(
-        [{"what": key, "value": value} for key, value in said.items()],
+        [{"what": key, "value": value} for key, value in credentials.items()],
         as_json=False,
         columns=("what", "value"),
     )

@@ -33,11 +33,11 @@ def courier(session: Session, once: bool) -> None:
     key = read_courier_key(settings.path(settings.courier.key))
 
     async def push() -> None:
-        at_work = Courier(session.engine, settings, key)
+        sender = Courier(session.engine, settings, key)
         try:
-            await at_work.round(wait=True)
+            await sender.round(wait=True)
         finally:
-            await at_work.close()
+            await sender.close()
 
     asyncio.run(push())
     say("done")

@@ -1,4 +1,4 @@
-"""``axis db``: create and check the tables."""
+"""``axis db``: create, upgrade and check the database schema."""
 
 from __future__ import annotations
 

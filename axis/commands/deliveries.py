@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from axis.errors import Lang
     from axis.services.deliveries.stuck import Filter, Found, Stuck
 
-#: Deliveries that are listed one by one on a terminal where nothing else is asked for.
+#: Maximum number of deliveries listed individually on a terminal when no option is given.
 _LISTED: Final = 20
 
 
@@ -60,11 +60,12 @@ def stuck(session: Session, /, as_json: bool, limit: int, by: str | None, **word
     lang: Lang = "vi" if session.lang == "vi" else "en"
     chosen = filter_of(session, words)
     clock = session.settings.clock
-    for group in (by, "cause") if by else ():  # packages without a verdict have nothing but a cause
+    # packages without a verdict can only be grouped by cause
+    for group in (by, "cause") if by else ():
         if _show_totals(session, chosen, group, now=now, limit=limit, as_json=as_json):
             return
-    is_long_for_people = by is None and not chosen.facts() and is_table_on_terminal()
-    if is_long_for_people and _show_totals(
+    prefers_summary = by is None and not chosen.facts() and is_table_on_terminal()
+    if prefers_summary and _show_totals(
         session, chosen, "cause", now=now, limit=limit, as_json=as_json, more_than=_LISTED
     ):
         say("each of a cause: axis stuck --cause CAUSE; whom to call: axis stuck --by office")
@@ -97,7 +98,7 @@ def stuck(session: Session, /, as_json: bool, limit: int, by: str | None, **word
     ]
     for match in found.deliveries:
         delivery, reason = match.delivery, found.why.get(match.delivery.id)
-        tried = found.health.get(delivery.system_id or "")
+        health = found.health.get(delivery.system_id or "")
         rows.append(
             {
                 "delivery_id": delivery.id,
@@ -105,12 +106,12 @@ def stuck(session: Session, /, as_json: bool, limit: int, by: str | None, **word
                 "name": found.names.get(delivery.address),
                 "sign": match.sign,
                 "state": delivery.state.value,
-                "cause": delivery.held_reason or ("queue-takes-nothing" if tried else None),
+                "cause": delivery.held_reason or ("queue-takes-nothing" if health else None),
                 "why": reason.text if reason else None,
                 "owner": reason.owner.value if reason else None,
                 "who_acts": OWNERS[reason.owner][lang == "vi"] if reason else None,
                 "next": reason.next if reason else None,
-                "next_try_at": tried.next_try_at if tried else None,
+                "next_try_at": health.next_try_at if health else None,
                 "waits": now - delivery.routed_at,
                 "system": delivery.system_id,
                 "tries": delivery.tries,
@@ -131,7 +132,10 @@ def _show_totals(
     as_json: bool,
     more_than: int = 0,
 ) -> bool:
-    """Print the groups and their sum, if they have more deliveries than that; else False."""
+    """Print the totals of stuck deliveries by group, and return whether any were printed.
+
+    Nothing is printed unless there are more than ``more_than`` deliveries.
+    """
     from axis.delivery.causes import OWNERS
     from axis.services.deliveries.totals import By, count_stuck
 
@@ -184,7 +188,10 @@ def _show_totals(
 
 
 def _say_what_is_under_way(found: Stuck, now: datetime) -> None:
-    """Nothing is stuck: say how much is still on its way, so that an empty list is not misread."""
+    """Report that no delivery is stuck, and how many are still in transit.
+
+    The count prevents an empty list from being misread.
+    """
     if found.oldest is None:
         say("nothing is stuck; everything is confirmed")
     else:
@@ -197,7 +204,7 @@ def _say_what_is_under_way(found: Stuck, now: datetime) -> None:
 
 
 def _command(act: str, line: str, examples: str) -> click.Command:
-    """Return the command for an act; all of them have the same options."""
+    """Build the click command for an operator action, with the options that all share."""
 
     @click.argument("delivery_ids", metavar="[DELIVERY]…", type=DELIVERY, nargs=-1)
     @filter_options
@@ -232,7 +239,7 @@ def _order(
     as_json: bool,
     limit: int,
     to: str | None = None,
-    **words: Any,
+    **filter_values: Any,
 ) -> None:
     from uuid import uuid4
 
@@ -242,7 +249,7 @@ def _order(
     from axis.services.installation.resources import open_sealer
 
     session: Session = context.obj
-    chosen = filter_of(session, words, delivery_ids)
+    chosen = filter_of(session, filter_values, delivery_ids)
     if not chosen.facts():
         raise click.UsageError("name deliveries, or choose them by an option")
     if delivery_ids:
@@ -252,7 +259,7 @@ def _order(
         _preview(session, matches, act, as_json=as_json)
         return
     settings = session.settings
-    done = perform(
+    result = perform(
         session.engine,
         open_sealer(settings),
         Order(act=Act(act), who=who or account(), why=why, to=to),
@@ -265,10 +272,10 @@ def _order(
         show_object(
             {
                 "act": act,
-                "moved": done.moved,
-                "unchanged": done.unchanged,
+                "moved": result.moved,
+                "unchanged": result.unchanged,
                 "refused": [
-                    {"delivery_id": key, "code": refusal.code} for key, refusal in done.refused
+                    {"delivery_id": key, "code": refusal.code} for key, refusal in result.refused
                 ],
             }
         )
@@ -276,12 +283,12 @@ def _order(
         say(
             "{act}: {moved} done, {unchanged} were so already",
             act=act,
-            moved=len(done.moved),
-            unchanged=len(done.unchanged),
+            moved=len(result.moved),
+            unchanged=len(result.unchanged),
         )
-        for key, refusal in done.refused:
+        for key, refusal in result.refused:
             say(f"{key}: {refusal.code}: {refusal.text(session.lang)}")
-    if done.refused:
+    if result.refused:
         context.exit(1)
 
 

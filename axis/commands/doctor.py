@@ -1,4 +1,4 @@
-"""``axis doctor``: show what is wrong with this installation, why it matters, and what to do."""
+"""``axis doctor``: report the problems of an installation, their impact and their fixes."""
 
 from __future__ import annotations
 
@@ -49,87 +49,87 @@ def doctor(
         rows = [(check.name, check.vi if lang == "vi" else check.en) for check in ALL]
         show_table(("check", "looks at"), rows)
         return
-    answers = examine(session.settings, only)
-    verdict = worst(answers)
+    results = examine(session.settings, only)
+    verdict = worst(results)
     if as_json:
         show_object(
-            {"verdict": verdict.value, "checks": [_object(answer, lang) for answer in answers]}
+            {"verdict": verdict.value, "checks": [_object(result, lang) for result in results]}
         )
     else:
-        _show(answers, lang, quiet=quiet)
+        _show(results, lang, quiet=quiet)
     if verdict in (Verdict.WARNING, Verdict.WRONG):
         context.exit(1)
     if verdict is Verdict.UNKNOWN:
         context.exit(3)
 
 
-def _object(answer: Answer, lang: Lang) -> Mapping[str, object]:
+def _object(result: Answer, lang: Lang) -> Mapping[str, object]:
     from axis.operations.doctor.values import subject_of, verdict_of
 
     vi = lang == "vi"
     return {
-        "check": answer.check.name,
-        "verdict": answer.verdict.value,
-        "looks_at": answer.check.vi if vi else answer.check.en,
-        "why": answer.check.why_vi if vi else answer.check.why_en,
-        "facts": dict(answer.facts),
-        "took_ms": round(answer.took_s * 1000),
+        "check": result.check.name,
+        "verdict": result.verdict.value,
+        "looks_at": result.check.vi if vi else result.check.en,
+        "why": result.check.why_vi if vi else result.check.why_en,
+        "facts": dict(result.facts),
+        "took_ms": round(result.took_s * 1000),
         "found": [
             {
-                "code": trouble.code,
-                "verdict": verdict_of(trouble).value,
-                "subject": subject_of(trouble),
-                "text": trouble.refusal.text(lang),
-                "next": trouble.refusal.hint(lang),
-                "facts": dict(trouble.facts),
+                "code": problem.code,
+                "verdict": verdict_of(problem).value,
+                "subject": subject_of(problem),
+                "text": problem.refusal.text(lang),
+                "next": problem.refusal.hint(lang),
+                "facts": dict(problem.facts),
             }
-            for trouble in answer.troubles
+            for problem in result.troubles
         ],
     }
 
 
-def _show(answers: list[Answer], lang: Lang, *, quiet: bool) -> None:
+def _show(results: list[Answer], lang: Lang, *, quiet: bool) -> None:
     from axis.errors import in_vietnam
     from axis.operations.doctor.values import Verdict
 
-    shown = [answer for answer in answers if not quiet or answer.verdict is not Verdict.GOOD]
+    shown = [result for result in results if not quiet or result.verdict is not Verdict.GOOD]
     rows = [
         (
-            f"{_MARKS[answer.verdict.value]} {answer.check.name}",
-            translate(answer.verdict.value),
+            f"{_MARKS[result.verdict.value]} {result.check.name}",
+            translate(result.verdict.value),
             ", ".join(
                 f"{translate(name.replace('_', ' '))}: {translate(str(in_vietnam(value, lang)))}"
-                for name, value in answer.facts.items()
+                for name, value in result.facts.items()
                 if value is not None
             ),
         )
-        for answer in shown
+        for result in shown
     ]
     if rows:
         show_table(("check", "verdict", "found"), rows)
     for line in _advice(shown, lang):
         show_line(line)
-    if all(answer.verdict is Verdict.GOOD for answer in answers):
+    if all(result.verdict is Verdict.GOOD for result in results):
         say("all is well")
 
 
-def _advice(answers: list[Answer], lang: Lang) -> Iterator[str]:
+def _advice(results: list[Answer], lang: Lang) -> Iterator[str]:
     why = (translate("Why: "), translate("Next: "))
     skipped = [
-        answer for answer in answers if any(_is_skip(trouble) for trouble in answer.troubles)
+        result for result in results if any(_is_skip(problem) for problem in result.troubles)
     ]
-    for answer in answers:
-        if not answer.troubles or answer in skipped:
+    for result in results:
+        if not result.troubles or result in skipped:
             continue
         yield ""
-        yield f"{_MARKS[answer.verdict.value]} {answer.check.name}"
-        for trouble in answer.troubles:
-            yield f"  {trouble.code}: {trouble.refusal.text(lang)}"
-            yield f"    {why[1]}{trouble.refusal.hint(lang)}"
-        yield f"    {why[0]}{answer.check.why_vi if lang == 'vi' else answer.check.why_en}"
-    for needs in sorted({str(answer.troubles[0].facts["needs"]) for answer in skipped}):
+        yield f"{_MARKS[result.verdict.value]} {result.check.name}"
+        for problem in result.troubles:
+            yield f"  {problem.code}: {problem.refusal.text(lang)}"
+            yield f"    {why[1]}{problem.refusal.hint(lang)}"
+        yield f"    {why[0]}{result.check.why_vi if lang == 'vi' else result.check.why_en}"
+    for needs in sorted({str(result.troubles[0].facts["needs"]) for result in skipped}):
         names = [
-            answer.check.name for answer in skipped if answer.troubles[0].facts["needs"] == needs
+            result.check.name for result in skipped if result.troubles[0].facts["needs"] == needs
         ]
         yield ""
         words = translate("not looked at because of")

@@ -1,4 +1,4 @@
-"""``axis enrollment new|list|approve|reject``: admit offices that ask to join the axis."""
+"""``axis enrollment new|list|approve|reject``: manage the enrollment of offices."""
 
 from __future__ import annotations
 
@@ -130,13 +130,13 @@ def list_(session: Session, show_request: str | None, as_json: bool) -> None:
 
     enrollments = list_enrollments(session.engine)
     if show_request is not None:
-        asked = next(
+        request_pem = next(
             (enrollment.request_pem for enrollment in enrollments if enrollment.id == show_request),
             None,
         )
-        if asked is None:
+        if request_pem is None:
             raise AxisError("enrollment.unknown")
-        click.echo(asked, nl=False)
+        click.echo(request_pem, nl=False)
         return
     now = instant_now()
     rows = [
@@ -270,7 +270,7 @@ def _state(enrollment: Enrollment, now: datetime) -> str:
 
 
 def _as_pem(certificates: Iterable[x509.Certificate]) -> list[str]:
-    """Return certificates as an agent reads them, in whatever form they were saved here."""
+    """Encode certificates as PEM, the format that agents read."""
     from cryptography.hazmat.primitives.serialization import Encoding
 
     return [certificate.public_bytes(Encoding.PEM).decode() for certificate in certificates]

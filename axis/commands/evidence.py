@@ -1,4 +1,4 @@
-"""``axis evidence``: export and verify all records about one document as one file, for a court."""
+"""``axis evidence``: export a document's records as one file for a court, and verify it."""
 
 from __future__ import annotations
 

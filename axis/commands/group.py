@@ -1,4 +1,4 @@
-"""``axis group set|list|show``: manage named, dated lists of addressees."""
+"""``axis group set|list|show``: manage addressee groups and their validity periods."""
 
 from __future__ import annotations
 

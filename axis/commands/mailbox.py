@@ -146,7 +146,7 @@ def fetch(
     target = output or Path(f"{delivery_id}.edxml")
     if output != Path("-"):
         target.write_bytes(body)
-    taken = _take_parts(
+    downloaded = _take_parts(
         session,
         bodies,
         sealer,
@@ -164,16 +164,16 @@ def fetch(
                 "file": str(target),
                 "sha256": hashlib.sha256(body).digest(),
                 "size_bytes": len(body),
-                "parts": taken,
+                "parts": downloaded,
             }
         )
     else:
-        for part in taken:
+        for attachment in downloaded:
             say(
                 "wrote {file} ({size_bytes} bytes), {name}",
-                file=part["file"],
-                size_bytes=part["size_bytes"],
-                name=part["name"] or translate("no name"),
+                file=attachment["file"],
+                size_bytes=attachment["size_bytes"],
+                name=attachment["name"] or translate("no name"),
             )
         say(
             "wrote {target} ({size_bytes} bytes); confirm it when it is safely stored",
@@ -238,38 +238,42 @@ def _take_parts(
     delivery_id: UUID,
     system_id: str,
 ) -> list[dict[str, object]]:
-    """Write attachments that were sent separately to a folder; a crash leaves no partial file."""
+    """Download the detached attachments of a delivery into a folder.
+
+    Each file is renamed into place when it is complete, so a crash leaves no partial file under its
+    final name.
+    """
     from datetime import UTC, datetime
 
     from axis.envelope.filenames import file_name
     from axis.services.deliveries.detached_attachments import fetch_part, parts
 
-    taken: list[dict[str, object]] = []
+    downloaded: list[dict[str, object]] = []
     listed = parts(session.engine, delivery_id=delivery_id, system_id=system_id)
-    for number, part in enumerate(listed, 1):
-        _, pieces = fetch_part(
+    for number, attachment in enumerate(listed, 1):
+        _, chunks = fetch_part(
             session.engine,
             bodies,
             sealer,
             delivery_id=delivery_id,
             system_id=system_id,
-            content_id=part.content_id,
+            content_id=attachment.content_id,
             now=datetime.now(UTC),
         )
         folder.mkdir(parents=True, exist_ok=True)
-        target = folder / file_name(part.name, number)
+        target = folder / file_name(attachment.name, number)
         partial = target.with_name(f"{target.name}.part")
         with partial.open("wb") as opened:
-            opened.writelines(pieces)
+            opened.writelines(chunks)
         partial.replace(target)
-        taken.append(
+        downloaded.append(
             {
-                "content_id": part.content_id,
-                "name": part.name,
-                "content_type": part.content_type,
-                "size_bytes": part.size_bytes,
-                "sha256": part.digest.hex(),
+                "content_id": attachment.content_id,
+                "name": attachment.name,
+                "content_type": attachment.content_type,
+                "size_bytes": attachment.size_bytes,
+                "sha256": attachment.digest.hex(),
                 "file": str(target),
             }
         )
-    return taken
+    return downloaded

@@ -1,4 +1,7 @@
-"""``axis notary``: run the one process that orders and signs ledger entries, or make its keys."""
+"""``axis notary``: run the process that signs the ledger, or create its keys.
+
+Only one notary is active at a time. It also assigns the order of ledger entries.
+"""
 
 from __future__ import annotations
 

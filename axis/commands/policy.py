@@ -1,4 +1,4 @@
-"""``axis policy``: manage who may send what to whom, and which systems may use weak signatures."""
+"""``axis policy``: manage the sending rules and the exemptions for weak signatures."""
 
 from __future__ import annotations
 
@@ -109,11 +109,11 @@ def signing(
 
     now = datetime.now(UTC)
     chosen = SignaturePolicy(policy)
-    kept = reason or why or ""
-    if chosen is not SignaturePolicy.STRICT and not (until and kept):
+    justification = reason or why or ""
+    if chosen is not SignaturePolicy.STRICT and not (until and justification):
         raise click.UsageError("a legacy policy needs --until and --why")
     end = parse_until(until) if until else now
-    set_signature_policy(session.engine, system_id, chosen, until=end, reason=kept, now=now)
+    set_signature_policy(session.engine, system_id, chosen, until=end, reason=justification, now=now)
     if as_json:
         show_object({"system_id": system_id, "policy": policy, "until": instant(end)})
     else:

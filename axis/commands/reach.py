@@ -1,4 +1,4 @@
-"""``axis reach``: which offices can be reached now, and which are silent."""
+"""``axis reach``: show which offices are currently reachable and which are not."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from axis.commands.support.session import Session
 if TYPE_CHECKING:
     from axis.services.systems.reachability import Question
 
-#: The time that systems get to answer the checks of ``--now``, beyond their request for a mailbox.
+#: Time allowed for systems to respond to the checks of ``--now``, in addition to one mailbox poll.
 _SPARE_S = 30.0
 
 
@@ -53,17 +53,17 @@ def reach(
     """
     from axis.services.systems.reachability import Question
 
-    patience = _check(session) if check_now else None
-    question = Question(clock=session.settings.clock, now=datetime.now(UTC), patience=patience)
+    grace_period = _check(session) if check_now else None
+    query = Question(clock=session.settings.clock, now=datetime.now(UTC), patience=grace_period)
     if province is None and system_id is None and state is None:
-        _show_provinces(session, question, as_json=as_json)
+        _show_provinces(session, query, as_json=as_json)
         return
     from axis.delivery.reach import Reach
     from axis.services.systems.reachability import list_reach
 
     found = list_reach(
         session.engine,
-        question,
+        query,
         province=province,
         system_id=system_id,
         reach=Reach(state) if state else None,
@@ -85,13 +85,13 @@ def reach(
     show_rows(rows, as_json=as_json, columns=columns)
 
 
-def _show_provinces(session: Session, question: Question, *, as_json: bool) -> None:
+def _show_provinces(session: Session, query: Question, *, as_json: bool) -> None:
     from collections import Counter
 
     from axis.delivery.reach import Reach
     from axis.services.systems.reachability import count_reach
 
-    provinces = count_reach(session.engine, question)
+    provinces = count_reach(session.engine, query)
     all_ = Counter[Reach]()
     rows: list[dict[str, object]] = []
     for seen in provinces:
@@ -119,7 +119,10 @@ def _show_provinces(session: Session, question: Question, *, as_json: bool) -> N
 
 
 def _check(session: Session) -> timedelta:
-    """Check all systems, and wait for their answers; return the patience for what is missing."""
+    """Run a connection check on all systems and wait for their responses.
+
+    Return the remaining grace period for systems that have not responded, which is zero.
+    """
     from axis.services.systems.connection_checks import await_answers, check_all
 
     count = check_all(session.engine, now=datetime.now(UTC))

@@ -1,4 +1,4 @@
-"""``axis receipt``: export a proof of what happened to a document, and verify it offline."""
+"""``axis receipt``: export proofs of a document's events, and verify them offline."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``axis reconcile``: compare an office's register with the axis's records."""
+"""``axis reconcile``: compare an office's document register with the recorded deliveries."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``axis requeue``: validate packages again, and rebuild the receivers' queues."""
+"""``axis requeue``: resubmit pending packages, and rebuild the receivers' queues."""
 
 from __future__ import annotations
 

@@ -92,7 +92,7 @@ def purge(session: Session, yes: bool, as_json: bool) -> None:
             say("{count} records of who looked at documents would go", count=readings)
         return
     with progress_bar(translate("purge")) as progress:
-        done = remove(
+        result = remove(
             session.engine,
             open_bodies(settings),
             open_sealer(settings),
@@ -100,29 +100,29 @@ def purge(session: Session, yes: bool, as_json: bool) -> None:
             now=now,
             progress=lambda so_far: progress(so_far.removed + so_far.kept, would_go),
         )
-    parts = collect(session.engine, open_bodies(settings), settings.parts, now=now)
+    attachments = collect(session.engine, open_bodies(settings), settings.parts, now=now)
     readings = purge_readings(session.engine, open_sealer(settings), settings.retention, now=now)
     if as_json:
         show_object(
             {
-                "recorded": done.recorded,
-                "parts": parts.ended,
-                "removed": done.removed,
-                "kept": done.kept,
-                "size_bytes": done.size_bytes,
+                "recorded": result.recorded,
+                "parts": attachments.ended,
+                "removed": result.removed,
+                "kept": result.kept,
+                "size_bytes": result.size_bytes,
                 "readings": readings,
             }
         )
     else:
         say(
             "{recorded} bodies recorded, {removed} removed, {kept} still needed",
-            recorded=done.recorded,
-            removed=done.removed,
-            kept=done.kept,
+            recorded=result.recorded,
+            removed=result.removed,
+            kept=result.kept,
         )
         say(
             "{ended} attachments that came apart ended, {removed} removed",
-            ended=parts.ended,
-            removed=parts.removed,
+            ended=attachments.ended,
+            removed=attachments.removed,
         )
         say("{count} records of who looked at documents removed", count=readings)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from axis.commands.support.session import Session
     from axis.services.search.queries import Listed
 
-#: How long the clock process takes to index new documents, at most.
+#: Maximum time that the scheduler takes to index new documents.
 _INDEXING_S: Final = 2.0
 _LOOK_AGAIN_S: Final = 0.5
 
@@ -69,7 +69,7 @@ def search(
         office_ids = offices_named(session.engine, office, now)
         if not office_ids:
             raise OfficeUnknownError(code=office, at=instant(now))
-    wanted = Wanted(
+    query = Wanted(
         text=" ".join(words),
         office_ids=office_ids,
         since=since.replace(tzinfo=VIETNAM) if since else None,
@@ -77,14 +77,14 @@ def search(
         standing=Standing(standing) if standing else None,
     )
     index_s = session.settings.clock.interval_s + _INDEXING_S
-    newest, last_look = datetime.now(UTC) - timedelta(seconds=index_s), time.monotonic() + index_s
+    newest, deadline = datetime.now(UTC) - timedelta(seconds=index_s), time.monotonic() + index_s
     while True:
         is_behind = has_new_documents(session.engine, since=newest)
-        matches = find(session.engine, wanted, limit=limit)
+        matches = find(session.engine, query, limit=limit)
         is_found = bool(matches.named or matches.fitting)
-        if is_found or not is_behind or time.monotonic() > last_look:
+        if is_found or not is_behind or time.monotonic() > deadline:
             break
-        time.sleep(_LOOK_AGAIN_S)  # a document that was just sent is found in a moment
+        time.sleep(_LOOK_AGAIN_S)  # a document that was just sent is indexed shortly
     which = 1 if session.lang == "vi" else 0
     rows = [
         _row(document) | {"progress": SUMS[document.sum][which]}

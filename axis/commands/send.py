@@ -96,7 +96,7 @@ def send(
     if attachments:
         for sender in dict.fromkeys(senders.values()):
             _store_attachments(session, attachments, system_id=sender, packages=map(read, senders))
-    answers = (
+    results = (
         send_packages(
             session.engine,
             settings,
@@ -107,13 +107,13 @@ def send(
         if senders
         else []
     )
-    worst = 1 if unsent else 0
-    for file, (ticket, package) in zip(senders, answers, strict=True):
+    exit_code = 1 if unsent else 0
+    for file, (ticket, package) in zip(senders, results, strict=True):
         faults: Sequence[Refusal] = ()
         if package is None:
-            worst = 3
+            exit_code = 3
         elif not package.accepted:
-            worst = max(worst, 1)
+            exit_code = max(exit_code, 1)
             faults = all_errors(package, partial(read, file), package_bytes=limit)
         if as_json:
             _show_json(file, ticket, package, faults)
@@ -125,7 +125,7 @@ def send(
         else:
             tell("{file}: not sent", file=file)
             show_refusal(refusal, session.lang)
-    context.exit(worst)
+    context.exit(exit_code)
 
 
 def _show(
@@ -179,7 +179,7 @@ def _show_json(
 
 
 def _unsent_row(file: Path, refusal: Refusal) -> dict[str, object]:
-    """Return the row of a file that was not sent, with the fields of one that was."""
+    """Return the JSON output row for an unsent file, with the same fields as a sent file."""
     return {
         "file": str(file),
         "package_id": None,
@@ -217,14 +217,14 @@ def _store_attachments(
     from axis.services.attachments import store_part
     from axis.services.installation.resources import open_bodies
 
-    also = sorted({name for body in packages for name, uri in _OTHERS.items() if uri in body})
+    extra_algorithms = sorted({name for body in packages for name, uri in _OTHERS.items() if uri in body})
     bodies = open_bodies(session.settings)
     for file in files:
         size = file.stat().st_size
         with click.progressbar(
             length=size, label=file.name, file=sys.stderr, hidden=not sys.stderr.isatty()
         ) as bar:
-            part = asyncio.run(
+            attachment = asyncio.run(
                 store_part(
                     _pieces(file, bar.update),
                     system_id=system_id,
@@ -232,26 +232,26 @@ def _store_attachments(
                     bodies=bodies,
                     settings=session.settings.parts,
                     now=datetime.now(UTC),
-                    also=also,
+                    also=extra_algorithms,
                 )
             )
         say(
             "{file}: brought ({size_bytes} bytes, sha256 {digest})",
             file=file,
-            size_bytes=part.size_bytes,
-            digest=part.digest.hex()[:12],
+            size_bytes=attachment.size_bytes,
+            digest=attachment.digest.hex()[:12],
         )
 
 
 async def _yield_package(read: Callable[[Path], bytes], file: Path) -> AsyncIterator[bytes]:
-    yield read(file)  # only when its turn comes, so that not all packages are in memory
+    yield read(file)  # read lazily, so that not all packages are in memory at once
 
 
 async def _pieces(file: Path, progress: Callable[[int], None]) -> AsyncIterator[bytes]:
     with file.open("rb") as opened:
-        while piece := opened.read(_PIECE):
-            yield piece
-            progress(len(piece))
+        while chunk := opened.read(_PIECE):
+            yield chunk
+            progress(len(chunk))
 
 
 def _read_package(file: Path, limit: int) -> bytes:
@@ -262,9 +262,9 @@ def _read_package(file: Path, limit: int) -> bytes:
 
 
 def _find_system(session: Session, body: bytes) -> str:
-    """Return the system that acts for the office in ``From``.
+    """Return the id of the eOffice system that represents the sender of a package.
 
-    The relay checks it again.
+    The sender is the office in ``From``. The relay checks this again.
 
     Raises:
         AxisError: the package or its sender cannot be read, or no system acts for that office.

@@ -1,4 +1,4 @@
-"""``axis serve`` and ``axis relay``: run all processes of an axis, or the relay's."""
+"""``axis serve`` and ``axis relay``: run all server processes, or only the relay workers."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from axis.settings import Settings
     from axis.workers.serve.processes import AdapterProcesses
 
-#: How many ports from the default one upwards are tried.
+#: Number of consecutive ports to try, starting at the default port.
 _PORTS: Final = 20
 
 
@@ -96,7 +96,10 @@ def serve(session: Session, private_broker: bool) -> None:
 
 
 def _check_queues_if_reachable(settings: Settings) -> None:
-    """Refuse unsafe queues now; if RabbitMQ is down, the processes wait for it."""
+    """Fail early if the RabbitMQ queues are configured unsafely.
+
+    If RabbitMQ is down, the check is skipped and the processes wait for it.
+    """
     import asyncio
 
     from axis.broker.errors import BusUnavailableError
@@ -107,7 +110,7 @@ def _check_queues_if_reachable(settings: Settings) -> None:
 
 
 def _told_to_stop() -> threading.Event:
-    """Return an event that SIGINT and SIGTERM set."""
+    """Install SIGINT and SIGTERM handlers, and return the event that they set."""
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.set())
@@ -115,7 +118,10 @@ def _told_to_stop() -> threading.Event:
 
 
 def _with_private_broker(settings: Settings, stack: ExitStack) -> Settings:
-    """Start a RabbitMQ until the stack is closed, and return settings with its addresses."""
+    """Start a private RabbitMQ server, and return settings with its addresses.
+
+    The server runs until the exit stack is closed.
+    """
     import msgspec
 
     from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
@@ -132,31 +138,33 @@ def _with_private_broker(settings: Settings, stack: ExitStack) -> Settings:
 def _beside_other_programs(settings: Settings, adapters: AdapterProcesses) -> Settings:
     """Return settings with the next free port for the gateway if the default port is taken.
 
-    A port that a person chose stays, and is refused if it is taken: others may rely on it.
+    A port that the user configured is never changed, because others may rely on it. It is an error
+    if that port is in use.
     """
     import msgspec
 
     from axis.errors import AxisError
     from axis.settings import GatewaySettings
 
-    usual = GatewaySettings().port
-    if settings.gateway.port != usual:
+    default_port = GatewaySettings().port
+    if settings.gateway.port != default_port:
         return settings
-    for port in range(usual, usual + _PORTS):
+    for port in range(default_port, default_port + _PORTS):
         gateway = msgspec.structs.replace(settings.gateway, port=port)
-        tried = msgspec.structs.replace(settings, gateway=gateway)
+        candidate = msgspec.structs.replace(settings, gateway=gateway)
         with suppress(AxisError):
-            adapters.check_gateway_address(tried)
-            if port != usual:
-                say("port {usual} is taken; the axis uses {port}", usual=usual, port=port)
-            return tried
+            adapters.check_gateway_address(candidate)
+            if port != default_port:
+                say("port {usual} is taken; the axis uses {port}", usual=default_port, port=port)
+            return candidate
     return settings
 
 
 def _with_free_ports(settings: Settings, lang: str) -> Settings:
     """Return settings with a free port for the gateway if its port is 0.
 
-    Metrics whose port is taken also get a free one: a port conflict must not stop the axis.
+    The metrics server also gets a free port if its port is in use, because a port conflict must not
+    stop the axis.
     """
     import msgspec
 

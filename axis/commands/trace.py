@@ -1,4 +1,4 @@
-"""``axis trace``: show where a document is and what happened to it."""
+"""``axis trace``: show the delivery status and history of a document."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from axis.services.search.trace.waiting import Why
 
 
-#: Addressees of a circular that are named for each reason.
+#: Maximum number of a circular's addressees that are named for each reason.
 _NAMED: Final = 5
 
 
@@ -65,15 +65,15 @@ def trace(session: Session, document: str, every: bool, as_json: bool) -> None:
     codes = {delivery.address for delivery in history.deliveries}
     codes |= {package.sender for package in history.packages if package.sender}
     names: Callable[[str], str] = (lambda code: code) if as_json else _names(engine, codes)
-    told = tell(history, lang=session.lang, name_of=names)
+    timelines = tell(history, lang=session.lang, name_of=names)
     lang: Lang = "vi" if session.lang == "vi" else "en"
     why = _reasons(engine, history.deliveries, lang=lang)
     if as_json:
-        for chapter in told:
+        for chapter in timelines:
             show_object(_as_object(chapter, why))
         return
     with paged() as out:
-        for chapter in told:
+        for chapter in timelines:
             _tell(chapter, out, lang=lang, name_of=names, every=every)
             _tell_why(session, chapter, why, out, name_of=names, every=every)
             show_line("", out=out)
@@ -83,7 +83,7 @@ def _reasons(engine: Engine, deliveries: Sequence[Delivery], *, lang: Lang) -> M
     from axis.delivery.states import State
 
     if all(delivery.state is State.CONFIRMED for delivery in deliveries):
-        return {}  # without loading what explains the others
+        return {}  # skips importing the code that explains delays
     from axis.services.search.trace.unconfirmed import reasons
 
     return reasons(engine, deliveries, now=datetime.now(UTC), lang=lang)
@@ -110,7 +110,7 @@ def _tell(
         for text in describe_report(attachment, lang):
             show_line(f"  {text}", out=out)
     short = is_summed_up(chapter) and not every
-    if short:  # who has not confirmed follows with the reasons
+    if short:  # the unconfirmed addressees are printed later, with the reasons
         show_line(f"  {next(sum_up(chapter, lang=lang, name_of=name_of))}", out=out)
     for line in chapter.lines:
         if short and line.delivery_id is not None:
@@ -128,39 +128,42 @@ def _tell_why(
     name_of: Callable[[str], str],
     every: bool,
 ) -> None:
-    """Print why addressees have not confirmed, and what to do; of a circular, by reason."""
+    """Print why addressees have not confirmed a package, and the next step for each.
+
+    The addressees of a circular are grouped by reason.
+    """
     from axis.services.search.trace.summary import is_summed_up
     from axis.services.search.trace.unconfirmed import lateness
 
-    behind = [delivery for delivery in chapter.deliveries if delivery.id in why]
-    if not behind:
+    unconfirmed = [delivery for delivery in chapter.deliveries if delivery.id in why]
+    if not unconfirmed:
         return
-    told = translate("not confirmed by {count} of {all}:")
-    show_line(f"  {told.format(count=len(behind), all=len(chapter.deliveries))}", out=out)
+    template = translate("not confirmed by {count} of {all}:")
+    show_line(f"  {template.format(count=len(unconfirmed), all=len(chapter.deliveries))}", out=out)
     due = lateness(chapter.deliveries, session.settings, now=datetime.now(UTC))
     if due is not None:
-        told = translate("late: {count}; due at {at}")
+        template = translate("late: {count}; due at {at}")
         if not due.late:
-            told = translate("not late yet; due at {at}")
-        show_line(f"    {told.format(count=due.late, at=vietnam_time(due.due_at))}", out=out)
+            template = translate("not late yet; due at {at}")
+        show_line(f"    {template.format(count=due.late, at=vietnam_time(due.due_at))}", out=out)
     if every or not is_summed_up(chapter):
-        for delivery in behind:
+        for delivery in unconfirmed:
             reason = why[delivery.id]
             show_line(f"    {name_of(delivery.address)}: {reason.text}", out=out)
             show_line(f"      → {reason.next}", out=out)
         return
     by_reason: dict[tuple[str, str], list[str]] = {}
-    for delivery in behind:
+    for delivery in unconfirmed:
         reason = why[delivery.id]
         by_reason.setdefault((reason.text, reason.next), []).append(delivery.address)
-    for (text, then), codes in sorted(by_reason.items(), key=lambda item: -len(item[1])):
+    for (text, next_step), codes in sorted(by_reason.items(), key=lambda item: -len(item[1])):
         show_line(f"    {len(codes)}: {text}", out=out)
-        show_line(f"      → {then}", out=out)
+        show_line(f"      → {next_step}", out=out)
         for code in codes[:_NAMED]:
             show_line(f"      {name_of(code)}", out=out)
         if len(codes) > _NAMED:
-            told = translate("… and {count} more: --all tells of each")
-            show_line(f"      {told.format(count=len(codes) - _NAMED)}", out=out)
+            template = translate("… and {count} more: --all tells of each")
+            show_line(f"      {template.format(count=len(codes) - _NAMED)}", out=out)
 
 
 def _as_object(chapter: Chapter, why: Mapping[UUID, Why]) -> dict[str, object]:
@@ -240,16 +243,16 @@ def _of_message(chapter: Chapter) -> dict[str, object]:
     }
 
 
-def _refuse(engine: Engine, name: str, among: list[Package]) -> NoReturn:
-    """List the documents that have this number, newest last, and refuse to choose one."""
+def _refuse(engine: Engine, name: str, candidates: list[Package]) -> NoReturn:
+    """List the documents that share a number, newest last, and raise an ambiguity error."""
     from axis.services.search.trace.history import MOST_NAMED, ambiguous
 
-    newest = among[-MOST_NAMED:]
+    newest = candidates[-MOST_NAMED:]
     names = _names(engine, {package.sender for package in newest if package.sender})
     for package in newest:
         sender = names(package.sender) if package.sender else package.system_id
         say(f"{package.document_id}  {sender}  {package.subject or ''}")
-    raise ambiguous(name, among)
+    raise ambiguous(name, candidates)
 
 
 def _names(engine: Engine, codes: set[str]) -> Callable[[str], str]:

@@ -1,4 +1,4 @@
-"""``axis witness``: cosign the checkpoints of other logs if they only grew."""
+"""``axis witness``: cosign other logs' checkpoints after checking that they only append."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``axis admin``: manage administrators, list what they changed, and approve their requests."""
+"""``axis admin``: manage administrators, list their actions, and approve their requests."""
 
 from __future__ import annotations
 

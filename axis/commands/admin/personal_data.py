@@ -1,4 +1,7 @@
-"""``axis admin personal-data``: tell what the axis holds about one person, why, and how long."""
+"""``axis admin personal-data``: report the data stored about a person.
+
+The report includes the purpose and the retention period of each kind of data.
+"""
 
 from __future__ import annotations
 

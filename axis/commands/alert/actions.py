@@ -83,7 +83,7 @@ def silence(
         else:
             say("over: silence {ends}", ends=ends)
         return
-    assert length is not None  # noqa: S101  one of both was given
+    assert length is not None  # noqa: S101  exactly one option was given
     until = now + length
     made = silence_alarms(
         session.engine, code, subject, until=until, who=account(), why=why, now=now

@@ -1,4 +1,4 @@
-"""``axis alert list|end``: list alarms, silences and alert messages, and end alarms."""
+"""``axis alert list|end``: list alarms, silences and alerts, and mark alarms as resolved."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ def list_(
 
 
 def _tell(rows: Sequence[Mapping[str, object]]) -> None:
-    """Print alarms one below the other: in columns of a terminal nobody could read the texts."""
+    """Print each alarm as a block, because its text is too long for a table column."""
     with paged() as out:
         for row in rows:
             show_line(str(row["text"]), out=out)

@@ -1,4 +1,4 @@
-"""``axis audit readings``: list who looked at a document, and who searched for a name."""
+"""``axis audit readings``: list the access log entries for document views and searches."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``axis audit consistency``: check that database, bodies, queues and ledger agree."""
+"""``axis audit consistency``: cross-check the database, stored bodies, queues and ledger."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``axis audit init|key|verify``: make and show the keys of exports, and verify an export."""
+"""``axis audit init|key|verify``: create and print export keys, and verify an export."""
 
 from __future__ import annotations
 

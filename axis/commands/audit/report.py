@@ -1,4 +1,4 @@
-"""``axis audit report``: write the figures of a period for people to read."""
+"""``axis audit report``: write a human-readable report with the statistics of a period."""
 
 from __future__ import annotations
 

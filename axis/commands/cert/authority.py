@@ -1,4 +1,4 @@
-"""``axis cert init-ca|issue|crl``: run a development certificate authority for tests and trials."""
+"""``axis cert init-ca|issue|crl``: run a development certificate authority for testing."""
 
 from __future__ import annotations
 

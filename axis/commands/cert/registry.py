@@ -76,18 +76,18 @@ def register(
         )
     checker = _open_checker(session)
     refused = 0
-    for each in register_certificates(
+    for result in register_certificates(
         session.engine,
         found,
         valid_from=instant_of(since),
         valid_to=parse_until(until) if until else None,
         now=datetime.now(UTC),
     ):
-        if each.error is not None:
+        if result.error is not None:
             if len(found) == 1:
-                raise each.error
+                raise result.error
             refused += 1
-        _show_registered(each, checker, session.lang, as_json=as_json)
+        _show_registered(result, checker, session.lang, as_json=as_json)
     _show_file_problems(checker, session.lang)
     if len(found) != 1:
         say("{count} registered, {refused} not", count=len(found) - refused, refused=refused)
@@ -103,7 +103,7 @@ def _open_checker(session: Session) -> PathChecker:
 
 
 def _show_file_problems(checker: PathChecker, lang: str) -> bool:
-    """Print every trust file that cannot be used; return whether one cannot be read at all."""
+    """Print all unusable trust files, and return whether any of them is unreadable."""
     problems = checker.list_file_problems()
     for problem in problems:
         show_refusal(problem.refusal, lang)
@@ -111,17 +111,17 @@ def _show_file_problems(checker: PathChecker, lang: str) -> bool:
 
 
 def _show_registered(
-    each: RegisteredFile, checker: PathChecker, lang: Lang, *, as_json: bool
+    result: RegisteredFile, checker: PathChecker, lang: Lang, *, as_json: bool
 ) -> None:
-    """Print what became of a certificate."""
-    certificate, office = each.found.certificate, each.found.office
-    if each.error is not None:
-        refusal = each.error.refusal
+    """Print the result of registering a certificate."""
+    certificate, office = result.found.certificate, result.found.office
+    if result.error is not None:
+        refusal = result.error.refusal
         if as_json:
             text = refusal.text(lang)
-            show_object({"file": each.found.file, "code": refusal.code, "text": text})
+            show_object({"file": result.found.file, "code": refusal.code, "text": text})
         else:
-            say("{file}: not registered", file=each.found.file)
+            say("{file}: not registered", file=result.found.file)
             show_refusal(refusal, lang)
         return
     assert not isinstance(certificate, Exception)  # noqa: S101  it was registered
@@ -131,8 +131,8 @@ def _show_registered(
             {
                 "sha256": certificate.sha256.hex(),
                 "office": office,
-                "registered": each.is_new,
-                "bound": each.is_bound,
+                "registered": result.is_new,
+                "bound": result.is_bound,
                 "path": status.verdict,
                 "weak": status.weak,
                 "path_code": status.error.code if status.error else None,
@@ -140,10 +140,10 @@ def _show_registered(
             }
         )
         return
-    what = translate("registered") if each.is_new else translate("known already")
-    if each.is_bound:
-        what += ", " + translate("speaks for {office}").format(office=office)
-    say(f"{certificate.sha256.hex()[:12]} {certificate.subject}: {what}")
+    outcome = translate("registered") if result.is_new else translate("known already")
+    if result.is_bound:
+        outcome += ", " + translate("speaks for {office}").format(office=office)
+    say(f"{certificate.sha256.hex()[:12]} {certificate.subject}: {outcome}")
     if status.weak:
         say("Its authority is of the first generation (G1), so its signatures are marked as weak.")
     if status.error is not None:
@@ -224,10 +224,10 @@ def revoke(
     """
     from axis.services.certificates.registry import revoke_certificate
 
-    kept = reason or why
-    if not kept:
+    revocation_reason = reason or why
+    if not revocation_reason:
         raise click.MissingParameter(param_type="option", param_hint="'--why'")
-    sha256, done = revoke_certificate(session.engine, digest, reason=kept, now=datetime.now(UTC))
+    sha256, done = revoke_certificate(session.engine, digest, reason=revocation_reason, now=datetime.now(UTC))
     if as_json:
         show_object({"sha256": sha256.hex(), "revoked": done})
     else:
@@ -316,13 +316,13 @@ def fetch(context: click.Context, session: Session, as_json: bool) -> None:
     ]
     rows += [
         {
-            "url": answer.url,
-            "outcome": answer.outcome,
-            "next_update": answer.until,
-            "subject": answer.subject,
-            "reason": answer.refusal.text(session.lang) if answer.refusal else None,
+            "url": response.url,
+            "outcome": response.outcome,
+            "next_update": response.until,
+            "subject": response.subject,
+            "reason": response.refusal.text(session.lang) if response.refusal else None,
         }
-        for answer in fetch_ocsp_responses(
+        for response in fetch_ocsp_responses(
             source, settings, in_use, clock=lambda: datetime.now(UTC)
         )
     ]

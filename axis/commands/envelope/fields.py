@@ -1,4 +1,4 @@
-"""Convert an envelope to labelled rows for people and to an object for programs."""
+"""Convert an envelope to labelled rows for display, or to an object for JSON output."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ _SIGNATURES: Final = {
 
 
 def as_fields(envelope: Envelope, lang: str) -> list[Row]:
-    """Return labelled rows, in the order in which people read a document."""
+    """Return an envelope's fields as labelled rows, in a document's reading order."""
     language = 1 if lang == "vi" else 0
     if isinstance(envelope, DocumentEnvelope):
         rows = _document(envelope, language)
@@ -88,7 +88,10 @@ def as_fields(envelope: Envelope, lang: str) -> list[Row]:
 
 
 def as_object(envelope: Envelope) -> dict[str, object]:
-    """Return the envelope as a JSON-ready object with its field names as keys; digests are hex."""
+    """Convert an envelope to a JSON-serialisable dict, with digests in hexadecimal.
+
+    The keys are the envelope's field names.
+    """
     return {"kind": envelope.type, **{name: _plain(value) for name, value in _items(envelope)}}
 
 

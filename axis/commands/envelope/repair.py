@@ -70,7 +70,7 @@ def mend(
     if directory is None:
         say("no directory here: codes of offices are not checked")
     body = read_package(file, settings.limits.package_bytes)
-    mended = mend_package(body, directory, settings, now=datetime.now(UTC), reason=reason)
+    repaired = mend_package(body, directory, settings, now=datetime.now(UTC), reason=reason)
     rows = [
         {
             "line": repair.place.line if repair.place else None,
@@ -79,20 +79,20 @@ def mend(
             "before": repair.before,
             "after": repair.after,
         }
-        for repair in mended.repairs
+        for repair in repaired.repairs
     ]
     if rows:
         show_rows(rows, as_json=as_json, columns=("line", "element", "before", "after"))
     else:
         say("{file}: nothing can be mended safely", file=file)
-    faults = diagnose(mended.body, Limits(package_bytes=settings.limits.package_bytes))
+    faults = diagnose(repaired.body, Limits(package_bytes=settings.limits.package_bytes))
     for fault in faults:
         show_refusal(fault, session.lang)
     if faults:
         context.exit(1)
     if out is not None and key is not None and rows:
         signer = open_signer(key, cert, password_of(password, password_file))
-        out.write_bytes(sign_again(mended.body, signer))
+        out.write_bytes(sign_again(repaired.body, signer))
         say(
             "{out}: signed by {subject}; send it with axis send",
             out=out,

@@ -119,7 +119,7 @@ def sign(
 def _take_apart(
     package: bytes, attachments: tuple[str, ...], parts: Path | None, take_out: bool
 ) -> tuple[bytes, dict[str, bytes]]:
-    """Return the package to sign, and the digests of attachments that are not in it."""
+    """Return the package to sign and the digests of its detached attachments."""
     from axis.commands.support.attachment_files import digest_of_file, named_files
     from axis.envelope.detaching import Unsigned
     from axis.envelope.filenames import file_name
@@ -202,7 +202,7 @@ def verify(
         try:
             pinned = read_one(read_file(pin), source=str(pin))
         except AxisError as error:
-            pinned = error  # each file still gets its report
+            pinned = error  # a report is still printed for each file
     material = Material(source="--pin") if pin else _material(session, trust)
     limits = Limits(package_bytes=session.settings.limits.package_bytes)
     verdicts = set()
@@ -212,9 +212,9 @@ def verify(
         except AxisError as error:
             report = report_oversized(error)
         else:
-            apart = _digests(body, attachments)
+            detached_digests = _digests(body, attachments)
             report = explain(
-                body, at=at, limits=limits, material=material, pinned=pinned, apart=apart
+                body, at=at, limits=limits, material=material, pinned=pinned, apart=detached_digests
             )
         verdicts.add(report.verdict)
         if as_json:
@@ -228,7 +228,7 @@ def verify(
 
 
 def _digests(body: bytes, attachments: tuple[str, ...]) -> dict[str, dict[str, bytes]]:
-    """Return the digests of files by their ContentId in the package."""
+    """Return the digests of attachment files, keyed by their ContentId in the package."""
     if not attachments:
         return {}
     from axis.commands.support.attachment_files import digest_of_file, named_files
@@ -237,7 +237,7 @@ def _digests(body: bytes, attachments: tuple[str, ...]) -> dict[str, dict[str, b
     try:
         listed = Unsigned(body).attachments
     except AxisError:
-        return {}  # the report says what is wrong with the package
+        return {}  # the report explains the package's error
     names = {attachment.content_id: attachment.name for attachment in listed}
     return {
         content_id: {kind: digest_of_file(path, kind) for kind in ("sha256", "sha384", "sha512")}

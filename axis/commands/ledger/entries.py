@@ -77,7 +77,7 @@ def show(session: Session, entry: str, log: int | None, as_json: bool) -> None:
 
 
 def row_of(entry: LoggedEntry) -> dict[str, object]:
-    """Return an entry as a table row: its plain fields and its opened commitments.
+    """Convert a ledger entry to a table row, including the values of its commitments.
 
     Raises:
         AxisError: ``ledger.opening-mismatch``: the record was changed.
@@ -108,10 +108,10 @@ def _present(*fields: tuple[str, object]) -> Iterator[tuple[str, object]]:
 
 
 def place_of(name: str) -> int | UUID:
-    """Return the index or id that somebody typed.
+    """Parse a command-line argument as the index or the id of a ledger entry.
 
     Raises:
-        AxisError: ``ledger.unknown``: it is neither.
+        AxisError: ``ledger.unknown``: the argument is neither an index nor an id.
     """
     try:
         return int(name) if name.isdecimal() and len(name) < 19 else UUID(name)

@@ -106,13 +106,13 @@ def proof(
     from axis.ledger.tiles import TileNodes
     from axis.services.ledger.entries import find_entry
 
-    place = place_of(name)
+    reference = place_of(name)
     index: int | None
-    if isinstance(place, UUID):
-        entry = find_entry(session.engine, place)
-        index, log = entry.leaf_index, entry.log  # None: the notary has not ordered it yet
+    if isinstance(reference, UUID):
+        entry = find_entry(session.engine, reference)
+        index, log = entry.leaf_index, entry.log  # None until the notary sequences the entry
     else:
-        index = place
+        index = reference
     source, _, note, checkpoint = open_log(session, log, tiles, key)
     size = checkpoint.size
     if index is None:
@@ -174,9 +174,9 @@ def consistency(
     from axis.services.ledger.watching import compare_checkpoints
 
     source, vkey, newest, checkpoint = open_log(context.obj, log, tiles, key)
-    kept = _read_note(old)
+    old_note = _read_note(old)
     note = _read_note(other) if other else newest
-    compared = compare_checkpoints(source, vkey, kept, note, size=checkpoint.size)
+    compared = compare_checkpoints(source, vkey, old_note, note, size=checkpoint.size)
     if compared.split is not None:
         contradiction = compared.split.encode()
         if convict is not None:
@@ -194,5 +194,5 @@ def consistency(
 
 
 def _read_note(path: Path) -> str:
-    """Return the text of a signed note with the line ends that were signed."""
+    """Read a signed note from a file, restoring the LF line endings that were signed."""
     return read_file(path).decode("utf-8-sig", "replace").replace("\r\n", "\n")

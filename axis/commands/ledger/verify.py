@@ -71,7 +71,7 @@ def verify_(
     year = newest_log(session.engine, log)
     vkey = read_key(key) if key else own_key(session, year)
     with progress_bar(translate("verify")) as progress:
-        verdict = verify_log(
+        result = verify_log(
             session.settings.database_url,
             log=year,
             folder=folder_of(session.settings, year),
@@ -81,7 +81,7 @@ def verify_(
             resume=resume,
             progress=progress,
         )
-    for finding in verdict.findings:
+    for finding in result.findings:
         row = {"index": finding.at, "until": finding.until, "wrong": finding.wrong.value}
         if as_json:
             show_object(row)
@@ -90,16 +90,16 @@ def verify_(
             show_line(f"#{finding.at}{until}: {finding.wrong}")
     show_fields(
         {
-            "good": verdict.is_good,
-            "entries": verdict.entries,
-            "findings": len(verdict.findings),
-            "first": verdict.findings[0].at if verdict.findings else None,
-            "root": verdict.root.hex() if verdict.root else None,
-            "signed_root": verdict.checkpoint.root.hex(),
+            "good": result.is_good,
+            "entries": result.entries,
+            "findings": len(result.findings),
+            "first": result.findings[0].at if result.findings else None,
+            "root": result.root.hex() if result.root else None,
+            "signed_root": result.checkpoint.root.hex(),
         },
         as_json=as_json,
     )
-    if not verdict.is_good:
+    if not result.is_good:
         context.exit(1)
     if resume is not None:
         resume.unlink(missing_ok=True)

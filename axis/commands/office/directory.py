@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from axis.directory.snapshot import Directory
     from axis.services.offices.queries import PlacedOffice
 
-#: New offices that an import names; the others are only counted.
+#: Maximum number of new offices that an import lists by name. The others are only counted.
 _NAMED: Final = 10
 
 COLUMNS = ("code", "name", "level", "kind", "state", "parent_code", "system_id")
@@ -84,12 +84,12 @@ def import_(
 
     now = datetime.now(UTC)
     if source.is_dir() != (form == "vn2025"):
-        told = (
+        message = (
             translate("{source} is a folder; give the list itself")
             if source.is_dir()
             else translate("{source} is a file; --format vn2025 takes the folder of three files")
         )
-        raise click.BadParameter(told.format(source=source))
+        raise click.BadParameter(message.format(source=source))
     if form == "vn2025":
         _import_vn2025(session, source, now, dry_run=dry_run, by=recorded_by, as_json=as_json)
         return
@@ -126,7 +126,7 @@ def import_(
 
 
 def _name_unconnected(offices: Sequence[tuple[str, str]]) -> None:
-    """Name the first of the new offices: none of them has a system yet."""
+    """Print the first few newly imported offices, which have no eOffice system yet."""
     if offices:
         names = ", ".join(f"{name} ({code})" for code, name in offices[:_NAMED])
         say(
@@ -150,25 +150,25 @@ def _import_vn2025(
         showing_problems(session, as_json=as_json),
         progress_bar(translate("import")) as progress,
     ):
-        done = import_vn2025(
+        result = import_vn2025(
             session.engine, contents, by=by, at=now, dry_run=dry_run, progress=progress
         )
     if as_json:
-        show_object({**asdict(done), "dry_run": dry_run})
+        show_object({**asdict(result), "dry_run": dry_run})
         return
     say(
         "{provinces} provinces before, {communes} communes now, {edges} pairs",
-        provinces=done.provinces,
-        communes=done.communes,
-        edges=done.edges,
+        provinces=result.provinces,
+        communes=result.communes,
+        edges=result.edges,
     )
     say("differences, all explained:")
-    for what, times in sorted(done.explained.items(), key=lambda item: -item[1]):
+    for what, times in sorted(result.explained.items(), key=lambda item: -item[1]):
         say(f"  {times:5}  {what}")
     tense = translate("would be recorded") if dry_run else translate("recorded")
-    told = f"{done.facts} {tense}" if done.facts else translate("no change")
-    say("{told}; directory version {version}", told=told, version=done.version)
-    if done.facts and not dry_run:
+    summary = f"{result.facts} {tense}" if result.facts else translate("no change")
+    say("{told}; directory version {version}", told=summary, version=result.version)
+    if result.facts and not dry_run:
         placed = list_offices(session.engine, now, unconnected=True)
         _name_unconnected([(each.office.code, each.office.name) for each in placed])
 
@@ -275,14 +275,14 @@ def show(session: Session, code: str, at_text: str | None, as_json: bool) -> Non
 
 
 def open_directory(session: Session) -> Directory:
-    """Load the current directory from the database."""
+    """Load the current directory of offices from the database."""
     from axis.services.offices.queries import current_directory
 
     return current_directory(session.engine)
 
 
 def instant_of(text: str | None) -> datetime:
-    """Return the time that an option gives, an hour in Vietnam's time; default: now."""
+    """Parse a date or time option (in Vietnam's time zone), defaulting to now."""
     from axis.directory.values import parse_moment
     from axis.formats.days import read_instant
 
@@ -295,7 +295,10 @@ def instant_of(text: str | None) -> datetime:
 
 
 def parse_until(text: str | None) -> datetime:
-    """Return the first instant after a range that ends with a day or at a time; default: now."""
+    """Parse an ``--until`` option as the exclusive end of a range, defaulting to now.
+
+    A date without a time includes the whole day.
+    """
     from axis.formats.days import add_clamped, is_whole_day
 
     at = instant_of(text)
@@ -316,7 +319,7 @@ def _row(placed: PlacedOffice) -> dict[str, Any]:
 
 
 def span_of(fact: Any) -> dict[str, str | None]:
-    """Return the start and end of a fact's validity; None if it is unlimited."""
+    """Return the validity period of a directory fact, with None for an open end."""
     from axis.directory.values import moment
 
     start, end = moment(fact.start), moment(fact.end)

@@ -1,4 +1,4 @@
-"""``axis office history|successors|resolve|diff``: query the directory at any time."""
+"""``axis office history|successors|resolve|diff``: query the directory as of any date."""
 
 from __future__ import annotations
 
@@ -45,14 +45,14 @@ def history(session: Session, code: str, as_json: bool) -> None:
     office_id, lines = office_history(session.engine, code, instant_of(None))
     rows = []
     for line in lines:
-        what, said = _said(line.fact, office_id)
+        kind, content = _said(line.fact, office_id)
         rows.append(
             {
                 "change": line.told.version,
                 "recorded_at": instant(line.told.recorded_at),
                 "recorded_by": line.told.recorded_by,
-                "what": what,
-                "says": said,
+                "what": kind,
+                "says": content,
                 **_span(line.fact),
                 "legal_basis": getattr(line.fact, "legal_basis", line.told.legal_basis),
                 "corrected_by": line.corrected.version if line.corrected else None,
@@ -122,7 +122,7 @@ def resolve(
     )
     office = directory.office(resolution.office_id, at)
     system = directory.system_of(resolution.office_id, at)
-    answer: dict[str, Any] = {
+    result: dict[str, Any] = {
         "written": code,
         "at": instant(at),
         "outcome": "served" if isinstance(resolution, Served) else "held",
@@ -133,12 +133,12 @@ def resolve(
     }
     if not isinstance(resolution, Served):
         candidates = [directory.office(key, at) for key in resolution.candidates]
-        answer |= {
+        result |= {
             "reason": resolution.reason,
             "assigned_to": resolution.assigned_to,
             "candidates": [f"{c.code} {c.name}" for c in candidates if c],
         }
-    answer["via"] = [
+    result["via"] = [
         {
             "kind": step.kind,
             "from": step.from_office_id,
@@ -149,19 +149,19 @@ def resolve(
         }
         for step in resolution.via
     ]
-    answer["directory_version"] = directory.version
+    result["directory_version"] = directory.version
     if as_json:
-        show_object(answer)
+        show_object(result)
     else:
-        answer["via"] = "\n".join(
+        result["via"] = "\n".join(
             f"{step.kind} on {vietnam_time(step.effective_at)}: {step.legal_basis}"
             for step in resolution.via
         )
         if isinstance(resolution, Served):
-            answer["outcome"] = translate("this office receives it")
-        answer["candidates"] = "\n".join(answer.get("candidates", ()))
+            result["outcome"] = translate("this office receives it")
+        result["candidates"] = "\n".join(result.get("candidates", ()))
         rows = [
-            {"what": key, "value": shown_cell(key, value)} for key, value in answer.items() if value
+            {"what": key, "value": shown_cell(key, value)} for key, value in result.items() if value
         ]
         show_rows(rows, as_json=False, columns=("what", "value"))
     if not isinstance(resolution, Served):
@@ -205,7 +205,7 @@ def diff(session: Session, from_text: str, to_text: str | None, as_json: bool) -
 
 
 def _said(fact: Any, office_id: str) -> tuple[str, str]:
-    """Return a fact's kind and content, without ids and times."""
+    """Return the kind and content of a directory fact as text, without ids and times."""
     what = type(fact).__name__.removesuffix("Fact").lower()
     hidden = {"office_id", "start", "end", "effective", "legal_basis", "variant"}
     fields = type(fact).__struct_fields__
@@ -225,5 +225,5 @@ def _span(fact: Any) -> dict[str, str | None]:
 
 
 def _parse_last(text: str | None) -> datetime:
-    """Return the last instant of a day, or the instant that the text names."""
+    """Parse an option as an inclusive end time, so that a date means the end of that day."""
     return max(instant_of(text), parse_until(text) - timedelta(microseconds=1))

@@ -1,4 +1,4 @@
-"""``axis office suspend|resume|contact``: record changes that need no law."""
+"""``axis office suspend|resume|contact``: record routine changes that need no legal basis."""
 
 from __future__ import annotations
 

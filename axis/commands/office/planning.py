@@ -1,4 +1,7 @@
-"""``axis office rehearse|rule``: simulate a plan, and route the documents of a split office."""
+"""``axis office rehearse|rule``: simulate a reorganisation plan, and set routing rules.
+
+The rules determine which successor receives the documents for an office that was split.
+"""
 
 from __future__ import annotations
 
@@ -57,10 +60,10 @@ def rehearse(session: Session, plan: Path, on_text: str | None, as_json: bool) -
         show_remarks(rehearsed.plan.table.remarks, session.lang)
     on, counts, effects = instant(rehearsed.on), rehearsed.plan.summary(), rehearsed.effects
     if as_json:
-        answer = asdict(effects)
-        for row in answer["expiring"]:
+        result = asdict(effects)
+        for row in result["expiring"]:
             row["until"] = instant(row["until"])
-        show_object({"on": on, **counts, **answer})
+        show_object({"on": on, **counts, **result})
         return
     say(
         "on {day}: {counts}",

@@ -1,4 +1,7 @@
-"""``axis office merge|split|rename|recode|move|close|apply|revoke``: record changes by law."""
+"""Commands that record reorganisations of offices, such as mergers and splits.
+
+These are ``axis office merge|split|rename|recode|move|close|apply|revoke``.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 
 def act_options(command: F) -> F:
-    """Add the options that every such change needs: effective date, legal basis and author."""
+    """Add the shared reorganisation options, such as effective date and legal basis."""
     for option in (
         json_option,
         by_option,
@@ -259,7 +262,7 @@ def _record(
     from axis.services.offices.changes import reorganise
 
     try:
-        act = Act(
+        reorganisation = Act(
             kind=SuccessionKind(kind),
             old=codes,
             at=micros(instant_of(on_text)),
@@ -274,7 +277,7 @@ def _record(
         raise click.BadParameter(f"{error}: expected NAME=CODE") from error
     with showing_problems(session, as_json=as_json):
         planned, version = reorganise(
-            session.engine, act, by=recorded_by, now=datetime.now(UTC), dry_run=dry_run
+            session.engine, reorganisation, by=recorded_by, now=datetime.now(UTC), dry_run=dry_run
         )
     _show_change(planned, version, dry_run=dry_run, as_json=as_json)
 

@@ -1,4 +1,7 @@
-"""``axis report deadlines``: count what was sent, received and finished in time, by office."""
+"""``axis report deadlines``: count the documents that each office handled on time.
+
+Sending, receiving and completing a document are counted separately.
+"""
 
 from __future__ import annotations
 
@@ -49,6 +52,6 @@ def deadlines(
         days=Workdays.of(session.settings.workdays),
     )
     rows: list[dict[str, object]] = [
-        {"office": code, "name": name, **asdict(kept)} for code, name, kept in offices
+        {"office": code, "name": name, **asdict(counts)} for code, name, counts in offices
     ]
     show_rows(rows, as_json=as_json, columns=tuple(rows[0]) if rows else ("office",))

@@ -1,4 +1,4 @@
-"""``axis report``: figures of a day, week or month, for people and for programs."""
+"""``axis report``: print or export daily, weekly and monthly statistics."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _SHORT = [
     *("documents", "sent_late", "weak", "unsigned", "came", "in_time", "late", "not_taken"),
     *("asked", "answered_in_time", "answered_late", "unanswered", "normal_p50", "normal_p90"),
 ]
-#: What a narrow terminal leaves out, the first ones first.
+#: Columns to omit on a narrow terminal, in the order in which they are dropped.
 _SPARE = [
     *("remark", "level", "province", "ended", "refused", "owners", "sent", "due", "unsigned"),
     *("weak", "normal_p90", "asked", "answered_in_time", "normal_p50", "why", "answered_late"),
@@ -36,7 +36,7 @@ _SPARE = [
 
 
 def _options(default_by: str | None) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
-    """Add the options that all reports have."""
+    """Return a decorator that adds the options shared by all report commands."""
 
     def wrap(command: Callable[..., Any]) -> Callable[..., Any]:
         for option in reversed(
@@ -186,21 +186,21 @@ def correct(session: Session, period: str, why: str, yes: bool) -> None:
     from axis.services.reports.periods import Kind, parse_period
 
     kind = Kind.WEEKLY if "W" in period else Kind.MONTHLY
-    chosen, now, express = parse_period(kind, period), datetime.now(UTC), _express(session)
+    options, now, express = parse_period(kind, period), datetime.now(UTC), _express(session)
     days = Workdays.of(session.settings.workdays)
     if not yes:
-        before, after = recount(session.engine, chosen, now=now, express=express, days=days)
+        before, after = recount(session.engine, options, now=now, express=express, days=days)
         for name, (was, becomes) in _changes(before, after).items():
             show_line(f"{name}: {was} → {becomes}")
         say("nothing was changed; add --yes to correct the figures")
         return
     report = correct_now(
-        session.engine, chosen, now=now, express=express, who=account(), why=why, days=days
+        session.engine, options, now=now, express=express, who=account(), why=why, days=days
     )
     show_line(f"{report.period} {report.revision}")
 
 
-def _report(session: Session, kind: Kind, at: str | None, chosen: dict[str, Any]) -> None:
+def _report(session: Session, kind: Kind, at: str | None, options: dict[str, Any]) -> None:
     from datetime import UTC, datetime
 
     from axis.delivery.workdays import Workdays
@@ -213,31 +213,31 @@ def _report(session: Session, kind: Kind, at: str | None, chosen: dict[str, Any]
     days = Workdays.of(session.settings.workdays)
     period = parse_period(kind, at) if at else last_closed(kind, now, days)
     report = take(session.engine, period, now=now, express=_express(session), days=days)
-    scope = _scope(session, period, chosen)
+    scope = _scope(session, period, options)
     is_narrowed = scope.office_id or scope.province_id or scope.level
-    by = By(chosen["by"] or ("office" if is_narrowed else "province"))
-    _show(sheet_of(report, period, scope=scope, by=by, lang=session.lang), _SHORT, chosen)
+    by = By(options["by"] or ("office" if is_narrowed else "province"))
+    _show(sheet_of(report, period, scope=scope, by=by, lang=session.lang), _SHORT, options)
 
 
-def _scope(session: Session, period: Period, chosen: dict[str, Any]) -> Scope:
+def _scope(session: Session, period: Period, options: dict[str, Any]) -> Scope:
     from datetime import UTC, datetime, timedelta
 
     from axis.services.reports.scope import find_scope
 
-    named = [name for name in ("office", "province", "level") if chosen[name]]
+    named = [name for name in ("office", "province", "level") if options[name]]
     if len(named) > 1:
         raise click.UsageError("--office, --province and --level exclude each other")
     at = min(period.end, datetime.now(UTC)) - timedelta(microseconds=1)
-    return find_scope(session.engine, at=at, **{name: chosen[name] for name in named})
+    return find_scope(session.engine, at=at, **{name: options[name] for name in named})
 
 
-def _show(sheet: Sheet, short: list[str], chosen: dict[str, Any]) -> None:
+def _show(sheet: Sheet, short: list[str], options: dict[str, Any]) -> None:
     from axis.services.reports.files import put_file
     from axis.services.reports.rendering import Form, objects_of, write
     from axis.services.reports.sheets import shown
 
-    form = "json" if chosen["as_json"] else chosen["form"]
-    output: Path | None = chosen["output"]
+    form = "json" if options["as_json"] else options["form"]
+    output: Path | None = options["output"]
     if output is not None:
         if form == "table":
             form = output.suffix.lstrip(".").lower()
@@ -270,7 +270,10 @@ def _show(sheet: Sheet, short: list[str], chosen: dict[str, Any]) -> None:
 
 
 def _changes(before: Report, after: Report) -> dict[str, tuple[object, object]]:
-    """Return what a correction changes, as (before, after): places of offices, and totals."""
+    """Return the office locations and totals that differ between two report versions.
+
+    Each value is a (before, after) pair.
+    """
     from axis.services.reports.tally import COUNTS, Tally
 
     changes: dict[str, tuple[object, object]] = {}

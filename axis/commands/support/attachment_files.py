@@ -10,7 +10,9 @@ import click
 
 
 def named_files(given: Iterable[str], names: Mapping[str, str | None]) -> dict[str, Path]:
-    """Return the files by ContentId: given as ``ID=FILE``, or named as in the manifest.
+    """Match file arguments to a package's attachments, and return the paths by ContentId.
+
+    An argument is either ``ID=FILE`` or a file with the same name as in the manifest.
 
     Args:
         given: the arguments of the command.
@@ -26,8 +28,8 @@ def named_files(given: Iterable[str], names: Mapping[str, str | None]) -> dict[s
         if sign and content_id.removeprefix("cid:") in names:
             content_id, path = content_id.removeprefix("cid:"), Path(rest)
         else:
-            alike = [known_id for known_id, name in names.items() if name == path.name]
-            if len(alike) != 1:
+            matches = [known_id for known_id, name in names.items() if name == path.name]
+            if len(matches) != 1:
                 known = (
                     ", ".join(f"{known_id}={name or '?'}" for known_id, name in names.items())
                     or "none"
@@ -35,7 +37,7 @@ def named_files(given: Iterable[str], names: Mapping[str, str | None]) -> dict[s
                 raise click.UsageError(
                     f"{text}: write ID=FILE; the manifest names these attachments: {known}"
                 )
-            content_id = alike[0]
+            content_id = matches[0]
         if not path.is_file():
             raise click.UsageError(f"{path}: no such file")
         paths[content_id] = path
@@ -43,6 +45,6 @@ def named_files(given: Iterable[str], names: Mapping[str, str | None]) -> dict[s
 
 
 def digest_of_file(path: Path, kind: str = "sha256") -> bytes:
-    """Return a digest of a file, read as a stream."""
+    """Compute the digest of a file without loading it into memory."""
     with path.open("rb") as opened:
         return hashlib.file_digest(opened, kind).digest()

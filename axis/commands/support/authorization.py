@@ -1,4 +1,7 @@
-"""Make a command check the caller's role, and record who changed or looked at what, and why."""
+"""Wrap commands so that they check the caller's role and record an audit trail.
+
+The records name the user, the change or the documents viewed, and the reason.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class _SecretUrl(click.types.StringParamType):
-    """A web address whose path may be a secret; only its host is recorded."""
+    """A click type for a URL whose path may be secret, so only its host is recorded."""
 
 
 SECRET_URL = _SecretUrl()
@@ -29,10 +32,10 @@ _WHY = "The reason, for the ledger."
 
 
 def answerable(command: click.Command, words: str, role: Role) -> click.Command:
-    """Return a command that first checks that the caller has ``role``, and then records the call.
+    """Wrap a command so that it first checks the caller's role and records the action.
 
-    A command with ``--yes`` that is called without it only shows what it would do: the role is
-    checked, and nothing is recorded.
+    A command that has ``--yes`` and is called without it only shows a preview. In that case the
+    role is checked, but nothing is recorded.
     """
 
     def answer(context: click.Context, why: str | None) -> None:
@@ -43,11 +46,11 @@ def answerable(command: click.Command, words: str, role: Role) -> click.Command:
 
 
 def recorded_reading(command: click.Command, words: str, role: Role) -> click.Command:
-    """Return a command that first checks that the caller has ``role``, and records what it shows.
+    """Wrap a command so that it checks the caller's role and writes an access log entry.
 
-    With ``--by``, ``axis stuck`` only counts, which needs no role unless it is for one document.
-    What a command does with ``--yes`` is recorded as an act. Accounts outside the caller's group
-    cannot open the files that it writes.
+    With ``--by``, ``axis stuck`` only prints counts, which requires no role unless they are for one
+    document. A call with ``--yes`` is recorded as an action instead. Accounts outside the caller's
+    group cannot open the files that the command writes.
     """
 
     def record(context: click.Context, why: str | None) -> None:
@@ -63,28 +66,28 @@ def recorded_reading(command: click.Command, words: str, role: Role) -> click.Co
 
 
 def _with_why(
-    command: click.Command, first: Callable[[click.Context, str | None], None]
+    command: click.Command, hook: Callable[[click.Context, str | None], None]
 ) -> click.Command:
-    """Return a command with the option ``--why`` that calls ``first`` before it does anything."""
+    """Return a copy of a command with a ``--why`` option and a hook that runs before it."""
     wrapped = copy(command)
     wrapped.params = list(command.params)
     adds_why = all(parameter.name != "why" for parameter in wrapped.params)
     if adds_why:
         wrapped.params.append(click.Option(["--why"], help=_WHY))
-    work = command.callback
-    assert work is not None  # noqa: S101  every command of ours does something
+    original_callback = command.callback
+    assert original_callback is not None  # noqa: S101  all of our commands have a callback
 
-    @wraps(work)
+    @wraps(original_callback)
     def callback(*arguments: Any, **values: Any) -> Any:
         why = values.pop("why") if adds_why else values.get("why")
-        first(click.get_current_context(), why)
-        return work(*arguments, **values)
+        hook(click.get_current_context(), why)
+        return original_callback(*arguments, **values)
 
     wrapped.callback = callback
     return wrapped
 
 
-def _record_reading(context: click.Context, words: str, role: Role, why: str | None) -> None:
+def _record_reading(context: click.Context, command_path: str, role: Role, why: str | None) -> None:
     from datetime import UTC, datetime
 
     from axis.commands.ledger.entries import place_of
@@ -96,15 +99,15 @@ def _record_reading(context: click.Context, words: str, role: Role, why: str | N
     session: Session = context.obj
     given = context.params
     document, delivery_id = given.get("document") or given.get("story"), given.get("delivery_id")
-    # An argument asks for all about a document; the option --document only restricts a list.
+    # An argument requests everything about a document. The --document option only filters a list.
     is_whole = any(
         isinstance(p, click.Argument)
         for p in context.command.params
         if p.name in ("document", "story")
     )
-    look = Look(
+    entry = Look(
         who=account(),
-        action=words,
+        action=command_path,
         document=document if is_whole else None,
         delivery_ids=given.get("delivery_ids") or ([delivery_id] if delivery_id else ()),
         entry=place_of(given["entry"]) if "entry" in given else None,
@@ -114,27 +117,27 @@ def _record_reading(context: click.Context, words: str, role: Role, why: str | N
         why=why,
     )
     sealer = open_sealer_if_readable(session.settings)
-    begin_reading(session.engine, sealer, look, role=role, now=datetime.now(UTC))
+    begin_reading(session.engine, sealer, entry, role=role, now=datetime.now(UTC))
 
 
 def _only_shows(values: Mapping[str, Any]) -> bool:
     return values.get("yes") is False or values.get("dry_run") is True
 
 
-def _answer(session: Session, order: Order, *, only_shows: bool) -> None:
+def _answer(session: Session, action: Order, *, only_shows: bool) -> None:
     from datetime import UTC, datetime
 
     from axis.services.accounts.admin_actions import begin, demand
     from axis.trust.roles import asks_for_two
 
     if only_shows:
-        demand(session.engine, order)
+        demand(session.engine, action)
         return
-    two_persons = asks_for_two(order.command, session.settings.people.two_persons)
-    begin(session.engine, session.sealer, order, two_persons=two_persons, now=datetime.now(UTC))
+    two_persons = asks_for_two(action.command, session.settings.people.two_persons)
+    begin(session.engine, session.sealer, action, two_persons=two_persons, now=datetime.now(UTC))
 
 
-def _order(context: click.Context, words: str, role: Role, why: str | None) -> Order:
+def _order(context: click.Context, command_path: str, role: Role, why: str | None) -> Order:
     from axis.services.accounts.admin_actions import Order
     from axis.services.accounts.os_account import account
 
@@ -145,20 +148,20 @@ def _order(context: click.Context, words: str, role: Role, why: str | None) -> O
         and parameter.name not in ("why", "yes", "as_json")
         and (not _is_secret(parameter) or isinstance(parameter.type, click.Path))
     }
-    said = {name: value for name, value in given.items() if value not in (None, [], False)}
+    arguments = {name: value for name, value in given.items() if value not in (None, [], False)}
     hidden = _hidden(context)
     return Order(
         who=account(),
         role=role,
-        command=words,
-        arguments=said,
+        command=command_path,
+        arguments=arguments,
         why=why,
         secrets=context.obj.sealer.digest(hidden) if hidden else b"",
     )
 
 
 def _hidden(context: click.Context) -> bytes:
-    """Return what is secret in the arguments, so that an approval covers it: options and files."""
+    """Serialise a command's secret options and files, so that an approval can cover them."""
     from pathlib import Path
 
     hidden = []
@@ -175,12 +178,15 @@ def _hidden(context: click.Context) -> bytes:
 
 
 def _is_secret(parameter: click.Parameter) -> bool:
-    """Return whether an option takes a secret or a file with one: it has ``hide_input``."""
+    """Return whether an option takes a secret or a secret file, based on ``hide_input``."""
     return isinstance(parameter, click.Option) and parameter.hide_input
 
 
 def _plain(parameter: click.Parameter, value: Any) -> Any:
-    """Return an argument as JSON; a file or a folder becomes its path and its content's digest."""
+    """Convert a command argument to a JSON value, replacing a file by its path and digest.
+
+    A folder is treated like a file.
+    """
     from pathlib import Path
 
     if isinstance(value, tuple | list):
@@ -191,13 +197,16 @@ def _plain(parameter: click.Parameter, value: Any) -> Any:
         return host_of(value)
     if isinstance(parameter.type, click.Path) or isinstance(value, Path):
         if _is_secret(parameter):
-            return {"path": str(value)}  # a secret that people chose can be guessed by its digest
+            return {"path": str(value)}  # a digest would allow guessing the secret
         return {"path": str(value), "sha256": _digest(Path(value))}
     return str(value)
 
 
 def _digest(path: Any) -> str | None:
-    """Return the SHA-256 of a file, or of the names and digests in a folder; None if missing."""
+    """Return the SHA-256 of a file or a folder's contents, or None if it does not exist.
+
+    A folder's digest covers the names and digests of all files in it.
+    """
     import hashlib
 
     if path.is_file():

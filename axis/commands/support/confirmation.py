@@ -12,8 +12,8 @@ import click
 
 from axis.commands.support.language import translate
 
-#: Command → what it would do, as a template over its arguments; none of it can be undone.
-#: Commands that show a plan of their own before they act (purge, give-up …) have their own --yes.
+#: Maps each irreversible command to a warning, which is a template over its arguments. Commands
+#: that show their own preview first (purge, give-up …) have their own --yes.
 IRREVOCABLE: Final[Mapping[str, str]] = {
     "cert revoke": "Certificate {digest} is refused from now on, for good.",
     "system token revoke": "Token {token_id} ends now; its system is shut out.",
@@ -27,12 +27,13 @@ IRREVOCABLE: Final[Mapping[str, str]] = {
 
 
 def with_confirmation(command: click.Command, words: str) -> click.Command:
-    """Return the command; if it cannot be undone, it says what it would do and asks first.
+    """Wrap an irreversible command so that it prints a warning and asks for confirmation.
 
-    With ``--yes`` it does not ask. Without a terminal it refuses, and nothing is changed.
+    Other commands are returned unchanged. With ``--yes`` the command does not ask. Without a
+    terminal it fails, and nothing is changed.
     """
-    says = IRREVOCABLE.get(words)
-    if says is None:
+    warning = IRREVOCABLE.get(words)
+    if warning is None:
         return command
     wrapped = copy(command)
     wrapped.params = [
@@ -41,15 +42,15 @@ def with_confirmation(command: click.Command, words: str) -> click.Command:
             ["--yes"], is_flag=True, expose_value=False, callback=_keep, help="Do not ask first."
         ),
     ]
-    work = command.callback
-    assert work is not None  # noqa: S101  every command of ours does something
+    original_callback = command.callback
+    assert original_callback is not None  # noqa: S101  all of our commands have a callback
 
-    @wraps(work)
+    @wraps(original_callback)
     def callback(*arguments: Any, **values: Any) -> Any:
         context = click.get_current_context()
         if not context.meta.get(_YES):
-            _ask(context, translate(says).format_map(context.params), words)
-        return work(*arguments, **values)
+            _ask(context, translate(warning).format_map(context.params), words)
+        return original_callback(*arguments, **values)
 
     wrapped.callback = callback
     return wrapped
@@ -65,8 +66,8 @@ def _keep(context: click.Context, parameter: click.Parameter, value: bool) -> bo
 
 def _ask(context: click.Context, says: str, words: str) -> None:
     if not (sys.stdin.isatty() and sys.stderr.isatty()):
-        told = translate("{says} Nothing was changed; `axis {words} --yes` does it.")
-        raise click.UsageError(told.format(says=says, words=words), context)
+        message = translate("{says} Nothing was changed; `axis {words} --yes` does it.")
+        raise click.UsageError(message.format(says=says, words=words), context)
     from axis.commands.support.output import show_line
 
     show_line(says, err=True)

@@ -1,4 +1,4 @@
-"""The days that people give to options, in the forms in which they write them."""
+"""Parse dates in command-line options, in ISO or day-first format."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from axis.commands.support.language import translate
 
 
 class Day(click.DateTime):
-    """A day, such as ``2026-11-01`` or ``1/11/2026``."""
+    """A click parameter type for a date, such as ``2026-11-01`` or ``1/11/2026``."""
 
     def convert(
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
     ) -> datetime:
-        """Return midnight of the day."""
+        """Parse a date and return midnight at the start of that day."""
         from axis.formats.days import add_clamped, read_day
 
         try:
@@ -31,6 +31,6 @@ DAY: Final = Day(["%Y-%m-%d"])
 
 
 def no_day(text: object) -> str:
-    """Return the message for a text that is no day."""
-    told = translate("'{text}' is no day; write it as 2026-11-01 or 01/11/2026")
-    return told.format(text=text)
+    """Return the error message for an invalid date."""
+    message = translate("'{text}' is no day; write it as 2026-11-01 or 01/11/2026")
+    return message.format(text=text)

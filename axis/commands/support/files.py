@@ -1,4 +1,4 @@
-"""Find a file by the name that people see, and say why one cannot be read or written."""
+"""Resolve Unicode variants of file names, and convert file errors to user-facing errors."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Final
 
 from axis.errors import AxisError
 
-#: The exact cause, by the error of the system.
+#: Maps an ``errno`` value to the specific error code.
 _CAUSES: Final = {
     errno.ENOENT: "file.no-folder",
     errno.ENOTDIR: "file.no-folder",
@@ -25,11 +25,14 @@ _CAUSES: Final = {
 
 
 def refusal_of(error: OSError, words: Sequence[str]) -> AxisError | None:
-    """Return the refusal for a file that cannot be read or written; None: no word names it.
+    """Convert an OSError to a user-facing error if it concerns a file in the arguments.
+
+    Return None if no command-line argument names the file and the disk is not full.
 
     Args:
-        error: of the system.
-        words: of the call; a failure with any other file is a bug, unless the disk is full.
+        error: the error from the operating system.
+        words: the command-line arguments. A failure with any other file is a bug, unless the disk
+            is full.
     """
     file = str(error.filename or "")
     named = [word.partition("=")[2] or word for word in words]
@@ -42,17 +45,17 @@ def refusal_of(error: OSError, words: Sequence[str]) -> AxisError | None:
 
 
 def as_on_disk(word: str) -> str:
-    """Return a word of a call with the letters of an existing path, if it names one.
+    """Return an argument in the Unicode normalisation form of the existing path it names.
 
-    A Mac, and the archives made on it, write ``á`` as two letters, which look the same. Any other
-    word is returned as it is.
+    macOS, and archives made on it, store ``á`` as two code points that look the same. An argument
+    that names no existing path is returned unchanged.
     """
     if word.isascii() or os.path.lexists(word):
         return word
     found = ""
     for part in PurePath(word).parts:
         forms = (part, *(unicodedata.normalize(form, part) for form in ("NFC", "NFD")))
-        paths = (os.path.join(found, form) for form in forms)  # noqa: PTH118  text stays text
+        paths = (os.path.join(found, form) for form in forms)  # noqa: PTH118  paths stay strings
         path = next(filter(os.path.lexists, paths), None)
         if path is None:
             return word

@@ -1,4 +1,4 @@
-"""Show how a list was read, and every problem in it with its place and next step."""
+"""Print how an imported table was parsed, and each problem with its location and fix."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from axis.errors import Lang, Refusal
 if TYPE_CHECKING:
     from axis.formats.reading import Table
 
-#: Remarks of one kind that are shown in full.
+#: Maximum number of warnings of one kind that are shown in full.
 _SHOWN: Final = 5
-#: Lines that show how a list was understood.
+#: Number of sample lines that show how a table was parsed.
 _EXAMPLES: Final = 5
 
 
 @contextmanager
 def showing_problems(session: Session, *, as_json: bool) -> Iterator[None]:
-    """Print every problem if the block refuses a list or a change of the directory.
+    """Print all problems if the enclosed block rejects an import or a directory change.
 
-    Problems have a line and a column: JSON Lines on stdout, or text on stderr.
+    Each problem has a line and a column. The output is JSON Lines on stdout, or text on stderr.
     """
     from axis.formats.problems import TableRefusedError
 
@@ -42,7 +42,10 @@ def showing_problems(session: Session, *, as_json: bool) -> Iterator[None]:
 
 
 def show_remarks(remarks: Sequence[Refusal], lang: str) -> None:
-    """Print what was converted or left out: of each kind some, and how many more there are."""
+    """Print warnings about converted or skipped values, up to a limit for each kind.
+
+    The remaining warnings of each kind are only counted.
+    """
     shown: Counter[str] = Counter()
     for remark in remarks:
         shown[remark.code] += 1
@@ -54,12 +57,12 @@ def show_remarks(remarks: Sequence[Refusal], lang: str) -> None:
 
 
 def describe_table(table: Table) -> dict[str, Any]:
-    """Return how a list was read, for programs."""
+    """Return the encoding, columns and line count of a parsed table, for JSON output."""
     return {"encoding": table.encoding, "columns": dict(table.columns), "lines": len(table.lines)}
 
 
 def show_table_read(table: Table) -> None:
-    """Print how a list was read, with its first lines."""
+    """Print the detected encoding and the first lines of a parsed table."""
     say("read as {encoding}; this is how the first lines were understood:", encoding=table.encoding)
     names = [name for name in table.columns if any(line.cells[name] for line in table.lines)]
     rows = [[line.cells[name] for name in names] for line in islice(table.lines, _EXAMPLES)]
@@ -79,11 +82,11 @@ def _object_of(problem: Refusal, lang: Lang) -> dict[str, object]:
 
 
 def _show_problems(problems: Sequence[Refusal], lang: Lang) -> None:
-    for problem, after in zip(problems, [*problems[1:], None], strict=True):
+    for problem, next_problem in zip(problems, [*problems[1:], None], strict=True):
         file, place = problem.facts.get("file"), problem.place
         where = f"{file}:" if file else ""
-        if place and place.line:  # the rest is wrong as a whole, or was not in a file
+        if place and place.line:  # other problems concern the whole file, or no file
             where += f"{place.line}:{place.column or '–'}:"
         show_line(f"{where} {problem.code}: {problem.text(lang)}".lstrip(), err=True)
-        if after is None or after.hint(lang) != problem.hint(lang):
+        if next_problem is None or next_problem.hint(lang) != problem.hint(lang):
             show_line(f"  → {problem.hint(lang)}", err=True)

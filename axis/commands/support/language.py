@@ -1,4 +1,4 @@
-"""Translate the texts of the command line: the code has English, gettext catalogues the rest.
+"""Translate the command line's English texts with gettext catalogues.
 
 The English text is the key. Help is looked up by paragraph, so that a line that many commands
 share is translated once. Click's own messages go through the same catalogue. A text that is missing
@@ -23,14 +23,14 @@ import click
 DOMAIN: Final = "axis"
 LOCALE: Final = Path(__file__).parents[1] / "locale"
 
-#: The options of ``axis`` itself; no command has others of these names.
+#: The global options of ``axis``. No subcommand has options with these names.
 _COMMON: Final = ("--lang", "--config")
 _EXAMPLES: Final = "Examples:"
 _C = TypeVar("_C", bound=click.Command)
 
 
 def language_of_locale() -> Literal["vi", "en"]:
-    """Return ``vi`` if ``AXIS_LANG`` or the locale asks for it, else ``en``."""
+    """Return ``vi`` if ``AXIS_LANG`` or the locale selects Vietnamese, and else ``en``."""
     for name in ("AXIS_LANG", "LC_ALL", "LC_MESSAGES", "LANG"):
         if value := os.environ.get(name):
             return "vi" if value.lower().startswith("vi") else "en"
@@ -38,37 +38,40 @@ def language_of_locale() -> Literal["vi", "en"]:
 
 
 def with_common_options_first(words: Sequence[str]) -> list[str]:
-    """Move ``--lang`` and ``--config`` to the front: people write them after the command too."""
+    """Move ``--lang`` and ``--config`` to the front of the command-line arguments.
+
+    Users also write these options after the command.
+    """
     first: list[str] = []
     rest: list[str] = []
-    ahead = iter(words)
-    for word in ahead:
-        if word == "--":
-            rest += [word, *ahead]
-        elif word in _COMMON:
-            first += [word, *islice(ahead, 1)]
-        elif word.startswith(tuple(f"{option}=" for option in _COMMON)):
-            first.append(word)
+    remaining = iter(words)
+    for argument in remaining:
+        if argument == "--":
+            rest += [argument, *remaining]
+        elif argument in _COMMON:
+            first += [argument, *islice(remaining, 1)]
+        elif argument.startswith(tuple(f"{option}=" for option in _COMMON)):
+            first.append(argument)
         else:
-            rest.append(word)
+            rest.append(argument)
     return first + rest
 
 
 def language_of_call(words: Sequence[str]) -> Literal["vi", "en"]:
-    """Return the language that a call asks for; works before click has parsed its arguments."""
-    for at, word in enumerate(words):
-        given = words[at + 1] if word == "--lang" and at + 1 < len(words) else ""
-        given = given or (word.removeprefix("--lang=") if word.startswith("--lang=") else "")
+    """Return the language that the arguments select, before click has parsed them."""
+    for at, argument in enumerate(words):
+        given = words[at + 1] if argument == "--lang" and at + 1 < len(words) else ""
+        given = given or (argument.removeprefix("--lang=") if argument.startswith("--lang=") else "")
         if given in ("vi", "en"):
             return "vi" if given == "vi" else "en"
-        if not word.startswith("-") and words[at - 1 : at] != ["--config"]:
+        if not argument.startswith("-") and words[at - 1 : at] != ["--config"]:
             break  # the rest are arguments of a command
     return language_of_locale()
 
 
 @contextmanager
 def speaking(lang: str) -> Iterator[None]:
-    """Translate all texts inside the block to ``lang``, including click's own.
+    """Activate a language for all texts inside the block, including click's messages.
 
     gettext reads the language from ``LANGUAGE``, as do processes that a command starts.
     """
@@ -87,33 +90,36 @@ def speaking(lang: str) -> Iterator[None]:
 
 
 def current_language() -> Literal["vi", "en"]:
-    """Return the language of :func:`speaking`."""
+    """Return the currently active language of the command line."""
     return "vi" if os.environ.get("LANGUAGE") == "vi" else "en"
 
 
 def translate(text: str) -> str:
-    """Return a text in the current language."""
+    """Translate a text into the active language."""
     return gettext.gettext(text) if text.strip() else text
 
 
 def in_language(command: _C) -> _C:
-    """Return a copy of a command with its help in the current language."""
-    spoken = copy(command)
-    spoken.help = command.help and translate_help(command.help)
-    spoken.short_help = command.short_help and translate(command.short_help)
-    spoken.params = [_parameter(parameter) for parameter in command.params]
-    return spoken
+    """Return a copy of a command with its help translated into the active language."""
+    translated = copy(command)
+    translated.help = command.help and translate_help(command.help)
+    translated.short_help = command.short_help and translate(command.short_help)
+    translated.params = [_parameter(parameter) for parameter in command.params]
+    return translated
 
 
 def translate_help(text: str) -> str:
-    """Translate a command's help by paragraph; in the examples only the comments."""
-    return "\n\n".join(_put(part) for part in paragraphs(text))
+    """Translate a command's help text paragraph by paragraph.
+
+    In the examples, only the comments are translated.
+    """
+    return "\n\n".join(_put(paragraph) for paragraph in paragraphs(text))
 
 
 def texts_of(command: click.Command) -> Iterator[str]:
-    """Yield every help text of a command, as a key of the catalogue."""
-    for part in paragraphs(command.help or ""):
-        yield from _keys(part)
+    """Yield every help text of a command as a key of the translation catalogue."""
+    for paragraph in paragraphs(command.help or ""):
+        yield from _keys(paragraph)
     for parameter in command.params:
         for text in (getattr(parameter, "help", None), getattr(parameter, "show_default", None)):
             if isinstance(text, str):
@@ -121,30 +127,30 @@ def texts_of(command: click.Command) -> Iterator[str]:
 
 
 def paragraphs(text: str) -> list[str]:
-    """Return the paragraphs of a help text."""
+    """Split a help text into paragraphs."""
     return re.split(r"\n{2,}", inspect.cleandoc(text))
 
 
-def _keys(part: str) -> Iterator[str]:
-    if not part.startswith("\b\n"):
-        yield _joined(part)
-    elif not part.startswith(f"\b\n{_EXAMPLES}"):
-        yield part.removeprefix("\b\n")
+def _keys(paragraph: str) -> Iterator[str]:
+    if not paragraph.startswith("\b\n"):
+        yield _joined(paragraph)
+    elif not paragraph.startswith(f"\b\n{_EXAMPLES}"):
+        yield paragraph.removeprefix("\b\n")
     else:
         yield _EXAMPLES
-        for line in part.splitlines():
+        for line in paragraph.splitlines():
             _, found, comment = line.partition("  # ")
             if found:
                 yield comment
 
 
-def _put(part: str) -> str:
-    if not part.startswith("\b\n"):
-        return translate(_joined(part))
-    if not part.startswith(f"\b\n{_EXAMPLES}"):
-        return "\b\n" + translate(part.removeprefix("\b\n"))
+def _put(paragraph: str) -> str:
+    if not paragraph.startswith("\b\n"):
+        return translate(_joined(paragraph))
+    if not paragraph.startswith(f"\b\n{_EXAMPLES}"):
+        return "\b\n" + translate(paragraph.removeprefix("\b\n"))
     lines = []
-    for line in part.splitlines()[2:]:
+    for line in paragraph.splitlines()[2:]:
         call, found, comment = line.partition("  # ")
         lines.append(call + found + translate(comment))
     return "\n".join(["\b", translate(_EXAMPLES), *lines])
@@ -153,11 +159,11 @@ def _put(part: str) -> str:
 def _parameter(parameter: click.Parameter) -> click.Parameter:
     if not isinstance(parameter, click.Option):
         return parameter
-    spoken = copy(parameter)
-    spoken.help = parameter.help and translate(_joined(parameter.help))
+    translated = copy(parameter)
+    translated.help = parameter.help and translate(_joined(parameter.help))
     if isinstance(parameter.show_default, str):
-        spoken.show_default = translate(parameter.show_default)
-    return spoken
+        translated.show_default = translate(parameter.show_default)
+    return translated
 
 
 def _joined(text: str) -> str:

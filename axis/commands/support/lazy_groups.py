@@ -28,11 +28,11 @@ from axis.trust.roles import DUTIES, READS
 #: A command as ``module:attribute``, or the table of a subgroup.
 Table = str | Mapping[str, str | Mapping[str, str]]
 
-_MOST = 5  #: the most suggestions for an unknown command
+_MOST = 5  #: maximum number of suggestions for an unknown command
 
 
 class LazyGroup(click.Group):
-    """A click group whose commands are listed in a table."""
+    """A click group that imports its commands on demand from a table of module paths."""
 
     def __init__(
         self,
@@ -51,7 +51,7 @@ class LazyGroup(click.Group):
         self._path = path
 
     def main(self, args: Sequence[str] | None = None, *rest: Any, **named: Any) -> Any:
-        """Run in the language that the arguments ask for; usage errors use it too."""
+        """Run the command in the requested language, which also applies to usage errors."""
         import sys
 
         given = sys.argv[1:] if args is None else args
@@ -60,7 +60,7 @@ class LazyGroup(click.Group):
             return super().main(words, *rest, **named)
 
     def invoke(self, ctx: click.Context) -> Any:
-        """Run the command; where it knows no such office or system, name those alike."""
+        """Run the command, and suggest similar names if an office or system is unknown."""
         try:
             return super().invoke(ctx)
         except AxisError as error:
@@ -69,11 +69,11 @@ class LazyGroup(click.Group):
             raise
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        """Return the commands in the order of the table."""
+        """Return the command names in the order of the command table."""
         return list(self._table)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        """Import a command, and add role check, confirmation and translated help."""
+        """Import a command and wrap it with a role check, confirmation and translated help."""
         target = self._table.get(cmd_name)
         if target is None:
             return None
@@ -98,25 +98,28 @@ class LazyGroup(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Find the command; if there is none, suggest similar ones."""
+        """Look up a command by name, and suggest similar commands if it does not exist."""
         try:
             return super().resolve_command(ctx, args)
         except NoSuchCommand as error:
             near = ", ".join(f"{ctx.command_path} {words}" for words in self._near(args[0]))
-            told = translate("No such command {name!r}.").format(name=error.command_name)
+            message = translate("No such command {name!r}.").format(name=error.command_name)
             hint = translate("Near it: {commands}.").format(commands=near) if near else ""
-            raise click.UsageError(f"{told} {hint}".strip(), ctx) from None
+            raise click.UsageError(f"{message} {hint}".strip(), ctx) from None
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write the help in the current language."""
         click.Group.format_help(in_language(self), ctx, formatter)
 
     def get_short_help_str(self, limit: int = 45) -> str:
-        """Return the line for a list of commands."""
+        """Return the translated one-line summary for the list of commands."""
         return click.Group.get_short_help_str(in_language(self), limit)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """List the commands; the top group lists them in sections, and imports nothing."""
+        """Write the list of commands into the help text.
+
+        The top-level group lists them in sections, without importing them.
+        """
         if not self._sections:
             super().format_commands(ctx, formatter)
         width = max((len(word) for word in self._table), default=0)
@@ -125,7 +128,10 @@ class LazyGroup(click.Group):
                 formatter.write_dl([(word.ljust(width), self._summary(word)) for word in words])
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
-        """Complete a word; the top group imports nothing."""
+        """Return shell completions for a partial command name.
+
+        The top-level group does so without importing any command.
+        """
         if self._path or (not incomplete[:1].isalpha() and incomplete):
             return super().shell_complete(ctx, incomplete)
         return [
@@ -138,20 +144,20 @@ class LazyGroup(click.Group):
         return translate(self._summaries[f"{self._path}{word}"])
 
     def _near(self, word: str) -> list[str]:
-        """Return the commands here and in subgroups with a word similar to this one."""
-        if alike := get_close_matches(word, self._table, n=_MOST):
-            return alike
+        """Return the commands in this group or its subgroups that resemble a given name."""
+        if matches := get_close_matches(word, self._table, n=_MOST):
+            return matches
         below = _paths(self._table)
         also = get_close_matches(word, {part for path in below for part in path.split()}, n=1)
         return [path for path in below if set(path.split()) & {word, *also}][:_MOST]
 
 
-def _paths(table: Mapping[str, Table], above: str = "") -> list[str]:
-    """Return the full name of every command."""
+def _paths(table: Mapping[str, Table], prefix: str = "") -> list[str]:
+    """Return the full name of every command in a command table."""
     paths = []
     for word, target in table.items():
         if isinstance(target, str):
-            paths.append(f"{above}{word}")
+            paths.append(f"{prefix}{word}")
         else:
-            paths += _paths(target, f"{above}{word} ")
+            paths += _paths(target, f"{prefix}{word} ")
     return paths

@@ -1,4 +1,4 @@
-"""Shared by the commands for a log: open its files, and read verifier keys."""
+"""Helpers for the ledger commands that open log files and read verifier keys."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ source_option = click.option("--source", help="Folder or URL of the log; default
 def open_log(
     session: Session, log: int | None, tiles: str | None, key: str | None
 ) -> tuple[TileSource, VerifierKey, str, Checkpoint]:
-    """Return a log's files, its key, and its newest checkpoint as a signed note and verified."""
+    """Open a ledger log and verify its latest checkpoint.
+
+    Return the tile source, the verifier key, the signed note and the verified checkpoint.
+    """
     from axis.ledger.checkpoint import verify_checkpoint
     from axis.services.ledger.signing import folder_of
     from axis.services.ledger.tilesource import open_source
@@ -51,14 +54,14 @@ def open_log(
 
 
 def newest_log(engine: Engine, log: int | None) -> int:
-    """Return the year of the log that was asked for; default: the newest log."""
+    """Return the year of the requested ledger log, defaulting to the latest log."""
     from axis.services.ledger import checkpoints
 
     return checkpoints.newest_log(engine) if log is None else log
 
 
 def own_key(session: Session, log: int) -> VerifierKey:
-    """Return the verifier key of our own log."""
+    """Return the verifier key of this installation's ledger log."""
     from axis.services.ledger.signing import signer_of
 
     return signer_of(session.settings, log).verifier
@@ -72,7 +75,7 @@ def read_key(key: str) -> VerifierKey:
 
 
 def read_keys(keys: str) -> list[VerifierKey]:
-    """Return verifier keys: the given text as one key, or one from each line of a file."""
+    """Parse a single verifier key, or read one key from each line of a file."""
     from axis.ledger.note import parse_verifier_key
 
     text = _read_key_text(keys)
@@ -87,7 +90,7 @@ def _read_key_text(key: str) -> str:
     try:
         return read_text(Path(key)) if Path(key).is_file() else key
     except ValueError:
-        return key  # the file has no text, so the error names it
+        return key  # not a text file, so the parse error will name it
 
 
 def show_fields(row: dict[str, object], *, as_json: bool) -> None:
@@ -106,7 +109,7 @@ def show_fields(row: dict[str, object], *, as_json: bool) -> None:
 
 @contextmanager
 def progress_bar(title: str) -> Iterator[Callable[[int, int], None]]:
-    """Show a bar on stderr while the block runs, if that is a terminal."""
+    """Show a progress bar on stderr while the block runs, if stderr is a terminal."""
     from rich.console import Console
     from rich.progress import Progress
 

@@ -28,7 +28,7 @@ from axis.formats.writing import BYTE_ORDER_MARK, write_csv
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 
-#: In a table, text is readable in the one width, and an id fits into the other.
+#: The minimum readable width of a text column, and the width of an id column.
 _TEXT: Final = 16
 _ID: Final = 36
 #: Keys of click's ``meta``: the output format, and whether a pager may be used.
@@ -40,13 +40,13 @@ _NO_FILTERS: Final = frozenset({"as_json", "yes", "why", "who", "limit", "by", "
 
 
 def _chosen(context: click.Context, parameter: click.Parameter, value: bool) -> bool:
-    """Store the output format that an option asks for; two different ones are refused."""
+    """Store the output format that an option selects, and reject conflicting formats."""
     if value:
         form = str(parameter.opts[0]).removeprefix("--")
         before = context.meta.setdefault(_FORM, form)
         if before != form:
-            told = translate("--{one} and --{other} exclude each other")
-            raise click.UsageError(told.format(one=before, other=form), context)
+            message = translate("--{one} and --{other} exclude each other")
+            raise click.UsageError(message.format(one=before, other=form), context)
     return value
 
 
@@ -78,18 +78,18 @@ def rows_option(function: _F) -> _F:
 
     The command itself gets only ``as_json``; :func:`show_rows` reads the other options.
     """
-    for name, says in (
+    for name, help_text in (
         ("--table", "Print a table for people; the default."),
         ("--csv", "Print CSV with a header, all columns, values as in JSON."),
     ):
         function = click.option(
-            name, is_flag=True, expose_value=False, callback=_chosen, help=says
+            name, is_flag=True, expose_value=False, callback=_chosen, help=help_text
         )(function)
     return json_option(pager_option(function))
 
 
 def show_object(value: Mapping[str, object]) -> None:
-    """Print one JSON object on one line; bytes are written in hex."""
+    """Print a JSON object on one line, with bytes in hexadecimal."""
     sys.stdout.write(escape_unseen(msgspec.json.encode(_plain(value)).decode()) + "\n")
 
 
@@ -101,11 +101,11 @@ def show_rows(
     headings: Sequence[str] = (),
     spare: Sequence[str] = (),
 ) -> None:
-    """Print rows in the format that the call asks for; default: a table of the given columns.
+    """Print rows as a table (the default), JSON Lines or CSV, as the options request.
 
-    JSON Lines and CSV contain all fields of the rows. ``headings`` are for columns whose names mean
-    something else in other tables. A terminal that is too narrow leaves out the columns in
-    ``spare``, the first ones first, before it breaks ids that people copy.
+    A table has only the given columns, whereas JSON Lines and CSV contain all fields of the rows.
+    ``headings`` are for columns whose names mean something else in other tables. On a narrow
+    terminal, the columns in ``spare`` are dropped in order, to avoid wrapping ids that users copy.
     """
     context = click.get_current_context(silent=True)
     form = context.meta.get(_FORM) if context else None
@@ -121,22 +121,23 @@ def show_rows(
 
 
 def is_table() -> bool:
-    """Return whether this call shows a table for people, and not JSON or CSV."""
+    """Return whether the current command's output format is a table, not JSON or CSV."""
     context = click.get_current_context(silent=True)
     return context is None or context.meta.get(_FORM, "table") == "table"
 
 
 def is_table_on_terminal() -> bool:
-    """Return whether a person reads the table of this call now, and no file or program."""
+    """Return whether the current command prints a table to a terminal."""
     return is_table() and sys.stdout.isatty()
 
 
 def show_table(
     columns: Sequence[str], rows: Iterable[Sequence[str]], *, spare: Sequence[int] = ()
 ) -> None:
-    """Print a plain table; colour only on a terminal and without ``NO_COLOR``.
+    """Print a plain table, using colour only on a terminal and without ``NO_COLOR``.
 
-    A narrow terminal gets no columns at the places in ``spare``, as in :func:`show_rows`.
+    On a narrow terminal, the columns at the indexes in ``spare`` are dropped, as in
+    :func:`show_rows`.
     """
     from rich import box
     from rich.console import Console
@@ -148,9 +149,9 @@ def show_table(
     rows = list(rows)
     widths: Sequence[int | None] = [None] * len(columns)
     if sys.stdout.isatty():
-        kept = _kept(_least_widths(columns, rows, text=_TEXT), spare)
-        columns = [columns[place] for place in kept]
-        rows = [[row[place] for place in kept] for row in rows]
+        visible_columns = _kept(_least_widths(columns, rows, text=_TEXT), spare)
+        columns = [columns[index] for index in visible_columns]
+        rows = [[row[index] for index in visible_columns] for row in rows]
         widths = _widths(columns, rows)
     for name, width in zip(columns, widths, strict=True):
         table.add_column(translate(name.replace("_", " ")), overflow="fold", width=width)
@@ -170,51 +171,54 @@ def show_table(
 def _least_widths(
     columns: Sequence[str], rows: Iterable[Sequence[str]], *, text: int = 0
 ) -> list[int]:
-    """Return for each column of a table the width in which no word of it breaks, nor an id.
+    """Return the minimum width of each table column that avoids breaking words or ids.
 
     Columns of text get at least the width ``text`` if they can use it.
     """
     widths = [0] * len(columns)
     for row in ([translate(name.replace("_", " ")) for name in columns], *rows):
-        for place, cell in enumerate(row):
+        for index, cell in enumerate(row):
             word = min(max(map(len, cell.split()), default=0), _ID)
-            widths[place] = max(widths[place], word, min(len(cell), text))
+            widths[index] = max(widths[index], word, min(len(cell), text))
     return widths
 
 
 def _room(widths: Sequence[int]) -> int:
-    """Return how much wider the terminal is than columns and what stands between them."""
+    """Return the terminal width that remains after the columns and their separators."""
     return shutil.get_terminal_size().columns - sum(widths) - 3 * (len(widths) - 1)
 
 
 def _kept(widths: Sequence[int], spare: Sequence[int]) -> list[int]:
-    """Return the places of the columns that a terminal shows."""
-    kept = list(range(len(widths)))
-    for place in spare:
-        if _room([widths[i] for i in kept]) >= 0:
+    """Return the indexes of the columns to show, dropping optional ones until they fit."""
+    visible_columns = list(range(len(widths)))
+    for index in spare:
+        if _room([widths[i] for i in visible_columns]) >= 0:
             break
-        kept.remove(place)
-    return kept
+        visible_columns.remove(index)
+    return visible_columns
 
 
 def _widths(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> Sequence[int | None]:
-    """Return widths for the terminal that break no word; None for each if there are none."""
+    """Return column widths that fit the terminal without breaking words.
+
+    Every width is None if that is impossible.
+    """
     widths = _least_widths(columns, rows)
     wanted = _least_widths(columns, rows, text=sys.maxsize)
     room = _room(widths)
     if room < 0:
         return [None] * len(widths)
-    lack = [full - least for full, least in zip(wanted, widths, strict=True)]
+    shortfall = [full - minimum for full, minimum in zip(wanted, widths, strict=True)]
     left = len(widths)
-    for place in sorted(range(left), key=lack.__getitem__):  # who lacks little gets it all
-        more = min(lack[place], room // left)
-        widths[place] += more
+    for index in sorted(range(left), key=shortfall.__getitem__):  # smallest shortfall first
+        more = min(shortfall[index], room // left)
+        widths[index] += more
         room, left = room - more, left - 1
     return widths
 
 
 def _say_nothing_fits(context: click.Context | None) -> None:
-    """Say that there are no rows, and which options of the call may be the reason."""
+    """Report that there are no rows, and name the filter options that may be the reason."""
     given = [
         _name(parameter)
         for parameter in (filters(context) if context else ())
@@ -228,7 +232,7 @@ def _say_nothing_fits(context: click.Context | None) -> None:
 
 
 def filters(context: click.Context) -> Iterator[click.Parameter]:
-    """Yield the parameters by which this call restricts its rows."""
+    """Yield the command-line parameters that filter the current command's rows."""
     for parameter in context.command.params:
         given = context.get_parameter_source(str(parameter.name)) is ParameterSource.COMMANDLINE
         if given and parameter.expose_value and parameter.name not in _NO_FILTERS:
@@ -245,16 +249,16 @@ def _name(parameter: click.Parameter) -> str:
 def paged() -> Iterator[TextIO]:
     """Collect output, and show it through ``$PAGER`` if it is longer than the terminal.
 
-    Without a terminal, or with ``--no-pager``, it goes to stdout as it comes.
+    Without a terminal, or with ``--no-pager``, output is written directly to stdout.
     """
     context = click.get_current_context(silent=True)
     wanted = context is None or context.meta.get(_PAGER, True)
     if not wanted or not sys.stdout.isatty() or not sys.stdin.isatty():
         yield sys.stdout
         return
-    held = StringIO()
-    yield held
-    text = held.getvalue()
+    buffer = StringIO()
+    yield buffer
+    text = buffer.getvalue()
     if text.count("\n") < shutil.get_terminal_size().lines:
         click.echo(text, nl=False)
         return
@@ -263,20 +267,20 @@ def paged() -> Iterator[TextIO]:
 
 
 def _show_csv(rows: Iterable[Mapping[str, object]], columns: Sequence[str]) -> None:
-    ahead = iter(rows)
-    first = next(ahead, None)
+    remaining = iter(rows)
+    first = next(remaining, None)
     names = list(first) if first is not None else list(columns)
-    all_rows = chain([first] if first is not None else [], ahead)
+    all_rows = chain([first] if first is not None else [], remaining)
     cells = ([_field(row.get(name)) for name in names] for row in all_rows)
     if sys.stdout.isatty():  # programs and files get the exact text
         cells = ([one_line(c) if isinstance(c, str) else c for c in row] for row in cells)
     if _is_new_file(sys.stdout):
-        sys.stdout.write(BYTE_ORDER_MARK)  # people open it in Excel; programs read pipes
+        sys.stdout.write(BYTE_ORDER_MARK)  # Excel needs it in files; programs read pipes
     write_csv(sys.stdout, chain([names], cells), line_end="\n")
 
 
 def _is_new_file(out: TextIO) -> bool:
-    """Return whether output goes to the beginning of a file, and not to a pipe or terminal."""
+    """Return whether output goes to an empty regular file, not to a pipe or terminal."""
     try:
         state = os.fstat(out.fileno())
     except (OSError, ValueError):
@@ -285,7 +289,7 @@ def _is_new_file(out: TextIO) -> bool:
 
 
 def _field(value: object) -> str | float | None:
-    """Return a value as in JSON but without a string's quotes; None becomes an empty cell."""
+    """Format a value as a CSV cell, like JSON but with unquoted strings and None as empty."""
     plain = msgspec.to_builtins(_plain(value))
     if plain is None or (isinstance(plain, str | int | float) and not isinstance(plain, bool)):
         return plain
@@ -293,7 +297,7 @@ def _field(value: object) -> str | float | None:
 
 
 def show_refusal(refusal: Refusal, lang: str) -> None:
-    """Print a refusal on stderr: code, sentence, place and next step."""
+    """Print an error on stderr with its code, message, location and next step."""
     language: Lang = "vi" if lang == "vi" else "en"
     text = visible(refusal.text(language)).replace("\n", "\n  ")
     click.echo(f"{refusal.code}: {text}", err=True)
@@ -304,41 +308,44 @@ def show_refusal(refusal: Refusal, lang: str) -> None:
 
 
 def show_line(text: str, *, out: TextIO | None = None, err: bool = False) -> None:
-    """Print one line for people; text from outside can neither break it nor command a terminal."""
+    """Print one line of text, neutralising line breaks and terminal control characters."""
     click.echo(one_line(text), file=out, err=err)
 
 
 def say(text: str, /, **facts: object) -> None:
-    """Print a message for people on stderr, in the language of the call.
+    """Print a translated status message on stderr.
 
     Args:
-        text: a key of the catalogue; a template over ``facts`` if there are any.
+        text: a key of the translation catalogue. It is a template if ``facts`` are given.
         facts: values for the template.
     """
     _speak(text, facts, aside=True)
 
 
 def tell(text: str, /, **facts: object) -> None:
-    """Print a line of the answer on stdout; otherwise like :func:`say`."""
+    """Print a translated line of a command's result on stdout.
+
+    The arguments are the same as for :func:`say`.
+    """
     _speak(text, facts, aside=False)
 
 
 def _speak(text: str, facts: Mapping[str, object], *, aside: bool) -> None:
-    spoken = translate(text)
+    translated = translate(text)
     shown = {
         name: vietnam_time(fact) if isinstance(fact, datetime) else fact
         for name, fact in facts.items()
     }
-    show_line(spoken.format(**shown) if facts else spoken, err=aside)
+    show_line(translated.format(**shown) if facts else translated, err=aside)
 
 
 def vietnam_time(at: datetime) -> str:
-    """Return a time for people: Vietnam's, whatever the machine's time zone, and named."""
+    """Format a timestamp in Vietnam's time zone (UTC+7), regardless of the local zone."""
     return f"{at.astimezone(VIETNAM):%Y-%m-%d %H:%M:%S} UTC+7"
 
 
 def length_of_time(value: timedelta) -> str:
-    """Return a length of time for people, to the hour if it is more than a day."""
+    """Format a duration for display, in days and hours if it is a day or longer."""
     minutes, seconds = divmod(int(value.total_seconds()), 60)
     hours, minutes = divmod(minutes, 60)
     days, hours = divmod(hours, 24)
@@ -348,7 +355,7 @@ def length_of_time(value: timedelta) -> str:
 
 
 def instant(at: datetime) -> str:
-    """Return a time as UTC ISO 8601 with ``Z``."""
+    """Format a timestamp as ISO 8601 in UTC, with the suffix ``Z``."""
     return at.astimezone(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
@@ -366,39 +373,42 @@ def _plain(value: object) -> object:
             return value
 
 
-#: Columns whose values are words of the axis itself, such as states.
+#: Columns whose values are the axis's own terms, such as states, and are translated.
 WORDS: Final = frozenset(
     {
         *("state", "level", "kind", "receives_by", "lane", "event", "outcome", "difference"),
         *("role", "standing"),
     }
 )
-#: Most letters of a subject in a table, so that one does not hide the other rows.
+#: Maximum length of a subject in a table, so that a long one does not hide the other rows.
 _SUBJECT_LETTERS: Final = 300
-#: Columns with phrases of the axis itself, which may end in a name.
+#: Columns with the axis's own phrases, which may end in a name and are translated.
 _PHRASES: Final = frozenset({"action", "what", "was", "will", "takers"})
-#: An instant as JSON has it.
+#: Matches a timestamp in the format of the JSON output.
 _INSTANT: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)", re.ASCII)
 _HUMP: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")
 _URI: Final = re.compile(r"(?:https?|urn):.*[/:]")
 
 
 def in_words(value: str) -> str:
-    """Return a value such as ``ContentHandover``, or a URI that ends so: ``content handover``."""
+    """Convert a CamelCase name, or the last segment of a URI, to lower-case words.
+
+    For example, ``ContentHandover`` becomes ``content handover``.
+    """
     value = _URI.sub("", value)
     return _HUMP.sub(" ", value).replace("-", " ").lower()
 
 
 def _phrase(value: str) -> str:
-    """Translate a phrase such as ``permissions of NAME``, with its name or without one."""
+    """Translate a phrase that may end in a name, such as ``permissions of NAME``."""
     text = value.replace("_", " ") if value.isidentifier() else value
-    spoken = translate(text)
+    translated = translate(text)
     head, _, name = text.rpartition(" ")
-    return f"{translate(head)} {name}" if head and spoken == text else spoken
+    return f"{translate(head)} {name}" if head and translated == text else translated
 
 
 def shown_cell(column: str, value: object) -> str:
-    """Return a value as a table shows it in a column of this name."""
+    """Format a value for display in the table column with the given name."""
     if column in WORDS and isinstance(value, str):
         return translate(in_words(value))
     if column in _PHRASES and isinstance(value, str):
@@ -407,7 +417,7 @@ def shown_cell(column: str, value: object) -> str:
         return f"{value[:_SUBJECT_LETTERS]}…"
     if column == "reason" and isinstance(value, str):
         return reason_in_words(value, current_language())
-    if column == "time" and isinstance(value, str):  # of a ledger entry, as it is signed
+    if column == "time" and isinstance(value, str):  # a ledger entry's signed time
         return vietnam_time(datetime.fromisoformat(value))
     return _cell(value)
 

@@ -1,4 +1,4 @@
-"""Options that have a new name and are still accepted under the names of earlier releases."""
+"""Support renamed command-line options under their names from earlier releases."""
 
 from __future__ import annotations
 
@@ -7,19 +7,23 @@ from typing import Any
 
 import click
 
-#: What is ``--why`` now; a call of an earlier release may have both, with different texts.
+#: The former name of ``--why``. A call written for an earlier release may pass both, with different
+#: texts.
 reason_option = click.option("--reason", hidden=True, help="Former name of --why.")
 
 
 class Renamed(click.Option):
-    """An option with former names: they work as before, and help and messages show the new one."""
+    """A click option that still accepts its former names.
+
+    Help and error messages show only the new name.
+    """
 
     def __init__(self, *rest: Any, formerly: Sequence[str], **named: Any) -> None:
         super().__init__(*rest, **named)
         self.formerly = formerly
 
     def add_to_parser(self, parser: Any, ctx: click.Context) -> None:
-        """Let the parser accept every name."""
+        """Register the option's current and former names with the parser."""
         shown = self.opts
         self.opts = [*shown, *self.formerly]
         try:

@@ -1,4 +1,4 @@
-"""Arguments that name something on the command line: ids, systems, and filters of deliveries."""
+"""Click parameter types and options for ids, systems and delivery filters."""
 
 from __future__ import annotations
 
@@ -34,30 +34,33 @@ _AGE = re.compile(rf"(\d{{1,6}})\s*({'|'.join(UNITS)})")
 
 
 class Age(click.ParamType[timedelta]):
-    """A length of time such as 30m, 2h or 3d."""
+    """A click parameter type for a duration, such as 30m, 2h or 3d."""
 
     name = "age"
 
     def convert(
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
     ) -> timedelta:
-        """Return the length of time."""
+        """Parse a duration argument."""
         if isinstance(value, timedelta):
             return value
         found = _AGE.fullmatch(str(value).strip().lower())
         if found is None:
-            told = translate("'{text}' is no length of time; write 30m, 2h or 3d")
-            self.fail(told.format(text=value), param, ctx)
+            message = translate("'{text}' is no length of time; write 30m, 2h or 3d")
+            self.fail(message.format(text=value), param, ctx)
         return timedelta(**{UNITS[found[2]]: int(found[1])})
 
 
 class LevelName(click.ParamType[str]):
-    """A level of offices, also in Vietnamese: ``commune``, ``xã``, ``Cấp xã``."""
+    """A click parameter type for an administrative level, in English or Vietnamese.
+
+    Examples are ``commune``, ``xã`` and ``Cấp xã``.
+    """
 
     name = "level"
 
     def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        """Return the level as the directory has it."""
+        """Return the canonical name of an administrative level."""
         from axis.directory.column_names import expected, meant
         from axis.directory.values import Level
 
@@ -68,20 +71,20 @@ class LevelName(click.ParamType[str]):
 
 
 class Id(click.ParamType[UUID]):
-    """An id that the axis gave; anything else is not found, as an id that nothing has."""
+    """A click parameter type for a UUID that reports malformed values as not found."""
 
     name = "id"
 
     def __init__(self, code: str, fact: str) -> None:
-        """Take the error for what is no id, and the name of the fact that has the text."""
+        """Store the error code for malformed ids, and the error field that holds the input."""
         self._code = code
         self._fact = fact
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> UUID:
-        """Return the id.
+        """Parse an argument as a UUID.
 
         Raises:
-            AxisError: it is none.
+            AxisError: the value is not a UUID.
         """
         if isinstance(value, UUID):
             return value
@@ -92,23 +95,24 @@ class Id(click.ParamType[UUID]):
 
 
 class CredentialId(click.ParamType[str]):
-    """The id of a token, secret or enrolment; of a whole token or code only its id is kept.
+    """A click parameter type for the id of a token, secret or enrollment.
 
-    Anything else may be a secret, and is refused before the call is recorded.
+    If a whole token or code is given, only its id is kept. Any other value may be a secret, and is
+    rejected before the call is recorded.
     """
 
     name = "id"
 
     def __init__(self, code: str, kind: str) -> None:
-        """Take the error for what is no id, and what it is the id of."""
+        """Store the error code for malformed ids, and the kind of credential."""
         self._code = code
         self._kind = kind
 
     def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        """Return the id.
+        """Extract the credential id from an argument.
 
         Raises:
-            AxisError: it is none.
+            AxisError: the value contains no credential id.
         """
         found = _CREDENTIAL.fullmatch(value.strip())
         if found is None:
@@ -128,14 +132,15 @@ SILENCE = Id("alert.silence-unknown", "id")
 
 
 def known_system(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
-    """Return the id of a system, as callback of an argument or option; spaces do not count.
+    """Check that a system exists, and return its id (a click callback).
 
-    Otherwise a list about a misspelt system would be empty, as if there were nothing to do.
+    Spaces are ignored. Without this check, a listing for a misspelt system would be empty, as if
+    there were nothing to do.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
     """
-    session: Session | None = context.obj  #: None where a call is only parsed
+    session: Session | None = context.obj  #: None if the arguments are only parsed
     if value and session is not None and not context.resilient_parsing:
         from axis.services.systems.registry import known_id
 
@@ -144,10 +149,10 @@ def known_system(context: click.Context, parameter: click.Parameter, value: Any)
 
 
 def known_address(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
-    """Check that an office has or had a code, likewise.
+    """Check that an office has or once had the given code (a click callback).
 
     Raises:
-        RecipientUnknownError: no office has or ever had it.
+        RecipientUnknownError: no office has or ever had the code.
     """
     session: Session | None = context.obj
     if value and session is not None and not context.resilient_parsing:
@@ -158,10 +163,10 @@ def known_address(context: click.Context, parameter: click.Parameter, value: Any
 
 
 def known_type(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
-    """Check that there is such a message type, likewise; a default need not be there.
+    """Check that a message type exists, unless it is the default (a click callback).
 
     Raises:
-        TypeUnknownError: there is none.
+        TypeUnknownError: there is no such message type.
     """
     session: Session | None = context.obj
     source = context.get_parameter_source(str(parameter.name))
@@ -215,13 +220,13 @@ def filter_options(function: _F) -> _F:
 
 
 def filter_of(session: Session, words: dict[str, Any], ids: tuple[Any, ...] = ()) -> Filter:
-    """Return the filter that a command's options describe.
+    """Build a delivery filter from a command's options.
 
-    Whether there is such a document is told here, after the role was checked, and not while the
-    options are read.
+    The document's existence is checked here, after the caller's role, and not while the options are
+    parsed.
 
     Raises:
-        AxisError: ``document.unknown``: there is none of this name.
+        AxisError: ``document.unknown``: there is no document with this name.
     """
     from datetime import UTC, datetime
 

@@ -1,4 +1,4 @@
-"""The context of one command line call: language, settings and database, opened on first use."""
+"""The context of a CLI invocation, with its language, settings and lazily opened database."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class Session:
-    """The context of one call of the command line."""
+    """The context of one command-line invocation."""
 
     def __init__(self, *, lang: str, config: str | None, adapters: AdapterProcesses) -> None:
         self.adapters = adapters
@@ -25,7 +25,7 @@ class Session:
 
     @cached_property
     def settings(self) -> Settings:
-        """The settings, read once.
+        """The installation's settings, loaded on first use.
 
         Raises:
             AxisError: ``settings.invalid``: a key is unknown or a value has the wrong type.
@@ -35,7 +35,7 @@ class Session:
         return load_settings(self._config)
 
     def settings_anew(self) -> Settings:
-        """Return the settings as people wrote them, without what a running axis added.
+        """Load the settings as configured, without the values that a running server added.
 
         Raises:
             AxisError: ``settings.invalid``: a key is unknown or a value has the wrong type.
@@ -46,14 +46,14 @@ class Session:
 
     @cached_property
     def engine(self) -> Engine:
-        """The database, opened on first use and closed at the end of the call."""
+        """The database engine, opened on first use and closed when the command ends."""
         from axis.services.installation.resources import open_database
 
         return open_database(self.settings.database_url)
 
     @cached_property
     def sealer(self) -> Sealer:
-        """The sealer for ledger entries; a new installation gets its key here.
+        """The sealer for ledger entries, whose key is created if it does not exist yet.
 
         Raises:
             AxisError: the key cannot be used.
@@ -68,7 +68,10 @@ class Session:
 
     @cached_property
     def auditing(self) -> Engine:
-        """The database with an auditor's rights, opened on first use and closed like ``engine``."""
+        """The database engine with an auditor's privileges, opened on first use.
+
+        It is closed together with ``engine``.
+        """
         from axis.services.installation.resources import open_database
 
         return open_database(self.settings.audit_database_url)

@@ -1,4 +1,4 @@
-"""The options with which commands take an office's signing key, and the password of a P12 file."""
+"""Command-line options for an office's signing key and the password of a P12 file."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 class _Key(click.Path):
-    """A file, or a key in a token, which stays text."""
+    """A click parameter type for a key file, or a PKCS#11 URI that is kept as a string."""
 
     def convert(self, value: Any, param: Any, ctx: Any) -> Any:
         if str(value).startswith("pkcs11:"):
@@ -43,12 +43,12 @@ _PASSWORD = (
 
 
 def password_options(command: Command) -> Command:
-    """Add the options that :func:`password_of` reads."""
+    """Add the ``--password`` and ``--password-file`` options to a command."""
     return reduce(lambda made, option: option(made), reversed(_PASSWORD), command)
 
 
 def password_of(password: str | None, password_file: Path | None) -> bytes | None:
-    """Return the password of a P12 file; None if none is given."""
+    """Return the password of a P12 file from the options, or None if none is given."""
     if password_file is not None:
         from axis.formats.decoding import read_secret
 
@@ -57,7 +57,7 @@ def password_of(password: str | None, password_file: Path | None) -> bytes | Non
 
 
 def key_options(*, required: bool) -> Callable[[Command], Command]:
-    """Add the options that :func:`open_signer` reads."""
+    """Return a decorator that adds the key, certificate and password options to a command."""
     options = (
         click.option(
             "--key",
@@ -83,7 +83,7 @@ def key_options(*, required: bool) -> Callable[[Command], Command]:
 def open_signer(
     key: Path | str, cert: Path | None, password: bytes | None, *, pss: bool = False
 ) -> Signer:
-    """Return the signer of packages whose key and certificate the options name.
+    """Create a package signer from the key and certificate given in the options.
 
     Raises:
         AxisError: the key or certificate cannot be used, or they do not belong together.
@@ -99,8 +99,8 @@ def open_signer(
     if source is None and isinstance(key, Path) and has_certificate(key):
         source = key
     if source is None:
-        told = translate("the certificate of this key is missing: give --certificate")
-        raise click.UsageError(told)
+        message = translate("the certificate of this key is missing: give --certificate")
+        raise click.UsageError(message)
     certificate = read_one(read_file(source), source=str(source), password=password)
     if isinstance(key, Path):
         return signer_of(load_key(key, password=password), certificate, pss=pss)

@@ -1,4 +1,4 @@
-"""Names the offices and systems that a person may have meant, when a code or an id is unknown."""
+"""Suggest similar offices and systems when the user enters an unknown code or id."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from axis.errors import AxisError
 if TYPE_CHECKING:
     from axis.commands.support.session import Session
 
-#: The fact that has what was typed, by the code of the error.
+#: Maps an error code to the error field that holds the user's input.
 _OFFICES: Final[Mapping[str, str]] = {
     "office.unknown": "code",
     "recipient.unknown": "code",
@@ -23,7 +23,7 @@ _MOST: Final = 5
 
 
 def say_alike(session: Session, error: AxisError) -> None:
-    """Print the codes of offices, or the ids of systems, whose names have what was typed."""
+    """Suggest the offices or systems whose names contain the unknown input."""
     is_system = error.code in _SYSTEMS
     fact = (_SYSTEMS if is_system else _OFFICES).get(error.code)
     text = str(error.facts.get(fact) or "") if fact else ""
@@ -34,7 +34,7 @@ def say_alike(session: Session, error: AxisError) -> None:
     from axis.formats.spelling import fold
     from axis.services.offices.queries import current_directory
 
-    with suppress(AxisError):  # the first error is the one to show
+    with suppress(AxisError):  # do not hide the original error
         directory = current_directory(session.engine)
         if is_system:
             names = {key: system.name for key, system in directory.systems().items()}

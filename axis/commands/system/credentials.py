@@ -1,4 +1,4 @@
-"""Shared by the commands for credentials: options for expiry and scope, and table columns."""
+"""Options and table columns shared by the commands that manage credentials."""
 
 from __future__ import annotations
 
@@ -27,19 +27,22 @@ note_option = click.option("--note", default="", help="What it is for, for peopl
 
 
 def scopes_of(words: Sequence[str]) -> frozenset[Scope]:
-    """Return the given scopes, or all scopes if none is given."""
+    """Parse scope names, or return the default scopes if none is given."""
     from axis.trust.access.values import ALL_SCOPES, Scope
 
     return frozenset(Scope(word) for word in words) or ALL_SCOPES
 
 
 def instant_now() -> datetime:
-    """Return the current time, UTC."""
+    """Return the current time in UTC."""
     return datetime.now(UTC)
 
 
 def term_row(term: Term) -> dict[str, object]:
-    """Return a credential's term as table columns; ``state`` is active, expired or revoked."""
+    """Return the validity period and state of a credential as table columns.
+
+    The state is active, expired or revoked.
+    """
     now = instant_now()
     state = "active"
     if not term.holds(now):

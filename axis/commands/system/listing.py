@@ -1,4 +1,4 @@
-"""``axis system list|show``: list eOffice installations, their offices, and their last calls."""
+"""``axis system list|show``: list eOffice systems, their offices and their last requests."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``axis system add|set|assign``: manage the eOffice installations that act for offices."""
+"""``axis system add|set|assign``: manage the eOffice systems that represent offices."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``axis type test``: list all problems of a message type, and show what it reads from payloads."""
+"""``axis type test``: validate a message type, and show the fields it reads from payloads."""
 
 from __future__ import annotations
 
@@ -96,10 +96,10 @@ def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json:
 
 @contextmanager
 def problems_shown(lang: str, *, as_json: bool) -> Iterator[None]:
-    """Print every problem of a message type that the block refuses.
+    """Print all problems if the enclosed block rejects a message type.
 
     Raises:
-        TypeRefusedError: the block's own, for the exit code.
+        TypeRefusedError: re-raised from the block, to set the exit code.
     """
     from axis.envelope.types.errors import TypeRefusedError
 
@@ -111,7 +111,7 @@ def problems_shown(lang: str, *, as_json: bool) -> Iterator[None]:
 
 
 def show_problems(problems: Sequence[Refusal], lang: str, *, as_json: bool) -> None:
-    """Print every problem: JSON Lines on stdout, or text on stderr."""
+    """Print a message type's problems as JSON Lines on stdout, or as text on stderr."""
     chosen: Any = "vi" if lang == "vi" else "en"
     for problem in problems:
         text = problem.text(chosen)

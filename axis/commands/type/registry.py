@@ -91,7 +91,7 @@ def show(session: Session, type_id: str, as_json: bool) -> None:
         "received_by": list(rules.receive.levels) or "any level",
         "takers": "all"
         if shown.takers is None
-        else [f"{kind} {taker}" for kind, taker in shown.takers],
+        else [f"{kind} {subscriber}" for kind, subscriber in shown.takers],
         "counts": [name for name in ("paper", "letter") if getattr(rules.counts, name)],
         "keep": rules.keep,
         "limits": {

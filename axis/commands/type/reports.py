@@ -1,4 +1,4 @@
-"""``axis type day|unsynced|league``: report open messages of a type, and who has answered."""
+"""``axis type day|unsynced|league``: report open messages, and rank offices by response."""
 
 from __future__ import annotations
 
@@ -78,9 +78,9 @@ def day(session: Session, day_text: str | None, as_json: bool) -> None:
     period = period_of(Kind.DAILY, instant_of(day_text).astimezone(VIETNAM).date())
     report = take_day(session.engine, period, now=datetime.now(UTC))
     sheet = day_sheet_of(report, period, scope=Scope(), by=By.TYPE, lang=session.lang)
-    rows = [{"day": period.key, **figures} for figures in objects_of(sheet)]
-    if is_table():  # with the reasons in words
-        rows = [row | told.values for row, told in zip(rows, sheet.rows, strict=True)]
+    rows = [{"day": period.key, **statistics} for statistics in objects_of(sheet)]
+    if is_table():  # tables show the reasons as text
+        rows = [row | sheet_row.values for row, sheet_row in zip(rows, sheet.rows, strict=True)]
     show_rows(rows, as_json=as_json, columns=_DAY)
 
 
@@ -110,14 +110,14 @@ def league(session: Session, name: str, story: str | None, as_json: bool) -> Non
             "story": request.story,
             "office": _named(request.address, names.get(request.address)),
             "code": request.address,
-            "standing": standing.value,
+            "standing": status.value,
             "answered_at": instant(request.answered_at) if request.answered_at else None,
             "due_at": instant(request.due_at) if request.due_at else None,
             "asked_due_at": instant(request.asked_due_at) if request.asked_due_at else None,
             "revision": request.revision,
             "documents": request.documents,
         }
-        for place, request, standing in ranked
+        for place, request, status in ranked
     ]
     show_rows(rows, as_json=as_json, columns=_LEAGUE)
 

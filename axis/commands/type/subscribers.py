@@ -1,4 +1,7 @@
-"""``axis type accept|decline|frame``: set who accepts which type, and prepare payloads to sign."""
+"""``axis type accept|decline|frame``: manage type subscribers, and package payloads.
+
+A payload is wrapped in an unsigned package, ready to be signed.
+"""
 
 from __future__ import annotations
 
