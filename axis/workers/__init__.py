@@ -1,1 +1,1 @@
-"""The processes that run all the time; each is a command, and ``axis serve`` starts them all."""
+"""The long-running worker processes; each has a command, and ``axis serve`` starts them all."""

@@ -1,4 +1,4 @@
-"""What every long-running process does: it keeps its files private, and works until told to end."""
+"""Set up file permissions, signal handling and the event loop for long-running processes."""
 
 from __future__ import annotations
 
@@ -10,12 +10,15 @@ from contextlib import suppress
 
 
 def keep_files_private(mask: int = 0o077) -> None:
-    """Let no other account open the files that this process and its children create from now on."""
+    """Restrict the umask so that other accounts cannot open newly created files.
+
+    The setting applies to this process and its children.
+    """
     os.umask(os.umask(0o077) | mask)
 
 
 def run_until_signal(work: Callable[[asyncio.Event], Awaitable[None]]) -> None:
-    """Run ``work``; the event that it gets is set by SIGTERM or SIGINT."""
+    """Run an async function, passing it an event that is set on SIGTERM or SIGINT."""
 
     async def run() -> None:
         stop = asyncio.Event()
@@ -29,7 +32,7 @@ def run_until_signal(work: Callable[[asyncio.Event], Awaitable[None]]) -> None:
 
 
 def loop_factory() -> type[asyncio.AbstractEventLoop] | None:
-    """Return the fastest event loop of this machine; None: Python's own."""
+    """Return the uvloop event loop class if available, or None for Python's default loop."""
     try:
         import uvloop
     except ImportError:

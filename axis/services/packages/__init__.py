@@ -1,1 +1,1 @@
-"""Packages: intake, validation, recording, and the results that senders receive."""
+"""Receive, validate and record packages, and report the results to their senders."""

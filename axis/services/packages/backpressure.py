@@ -1,6 +1,6 @@
-"""Back-pressure: refuses new packages while a queue is long, a disk full or RabbitMQ blocked.
+"""Refuse new packages while the intake queue is long, the disk is full or RabbitMQ blocks.
 
-Accepted packages are safe in any case; this limits how many wait to be processed.
+Accepted packages are safe in any case. Back-pressure limits how many wait to be processed.
 """
 
 from __future__ import annotations
@@ -23,12 +23,15 @@ from axis.store.bodies.disk_space import free_bytes
 #: How long the result of a check is reused.
 FRESH_S: Final = 1.0
 
-#: Time-out for asking RabbitMQ; it does not answer on a connection that it has blocked.
+#: Timeout for a query to RabbitMQ, which does not respond on a connection that it has blocked.
 ASK_TIMEOUT_S: Final = 2.0
 
 
 class Backpressure:
-    """Checks whether the axis can accept more, at most once a second; APIs ask before each body."""
+    """A capacity check that the APIs run before they read a package.
+
+    The result is recomputed at most once a second.
+    """
 
     def __init__(
         self,
@@ -39,12 +42,12 @@ class Backpressure:
         ledger: LedgerHealth | None = None,
         elapsed: Callable[[], float] = time.monotonic,
     ) -> None:
-        """Set up the checks.
+        """Configure the capacity checks.
 
         Args:
-            channel: for asking RabbitMQ for the length of the intake queue.
+            channel: used to query the length of the intake queue.
             bodies: folder on the disk that needs free space.
-            settings: the limits.
+            settings: the intake limits.
             ledger: checks witnesses and notary; None skips these checks.
             elapsed: monotonic clock in seconds, replaced in tests.
         """
@@ -59,10 +62,11 @@ class Backpressure:
         self._counting: asyncio.Task[int] | None = None
 
     async def check(self) -> None:
-        """Return if the axis can accept more packages.
+        """Check that the axis has the capacity to accept more packages.
 
         Raises:
-            IntakeBusyError: it cannot now; the fact ``retry_after_s`` says when to retry.
+            IntakeBusyError: the axis is overloaded; the fact ``retry_after_s`` gives the retry
+                delay.
         """
         async with self._turn:
             now = self._elapsed()
@@ -75,7 +79,7 @@ class Backpressure:
         try:
             free = await asyncio.to_thread(free_bytes, self._bodies)
         except OSError:
-            return "disk-away"  # it is not mounted, or cannot be read
+            return "disk-away"  # the disk is not mounted or cannot be read
         if free < self._settings.free_bytes:
             return "disk"
         try:
@@ -91,21 +95,21 @@ class Backpressure:
         )
 
     async def _count_waiting(self) -> int | None:
-        """Return the length of the intake queue; None while RabbitMQ does not answer.
+        """Return the length of the intake queue, or None while RabbitMQ does not respond.
 
-        An unanswered request stays open for the next check: to cancel it would close the channel
-        for good.
+        A request that times out stays open for the next check, because cancelling it would close
+        the channel permanently.
         """
         if self._counting is None:
             self._counting = asyncio.create_task(self._queue_length())
-            # If the connection ends meanwhile, nobody reads this task's error any more.
+            # Retrieve the task's error, because nothing else does if the connection closes.
             self._counting.add_done_callback(lambda task: task.cancelled() or task.exception())
-        answered, _ = await asyncio.wait({self._counting}, timeout=ASK_TIMEOUT_S)
-        if not answered:
+        finished, _ = await asyncio.wait({self._counting}, timeout=ASK_TIMEOUT_S)
+        if not finished:
             return None
         counting, self._counting = self._counting, None
         return counting.result()
 
     async def _queue_length(self) -> int:
-        answer = await self._channel.queue_declare(INTAKE_QUEUE, passive=True)
-        return answer.message_count or 0
+        response = await self._channel.queue_declare(INTAKE_QUEUE, passive=True)
+        return response.message_count or 0

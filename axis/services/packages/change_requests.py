@@ -1,6 +1,7 @@
-"""Applies a change to a delivery: stops it if no office has the document yet, else asks the office.
+"""Apply a recall, update or replacement to a delivery.
 
-All functions are pure.
+The delivery is stopped if no office has the document yet. Otherwise the office receives a change
+request.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from axis.store.requests import RequestRecord
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChangeResult:
-    """A delivery that a change affects, with the request and the ledger entry for it."""
+    """A delivery affected by a document change, with its change request and ledger entry."""
 
     delivery: Delivery
     request: RequestRecord
@@ -41,10 +42,10 @@ def request_change(
     now: datetime,
     office_id: str | None = None,
 ) -> ChangeResult:
-    """Return what a change does to a delivery, which the caller has locked.
+    """Return the effect of a recall, update or replacement on a delivery.
 
-    ``office_id`` names the office that receives and answers the request, if that is not the office
-    that received the document.
+    The caller must have locked the delivery. ``office_id`` names the office that receives and
+    answers the request, if that is not the office that received the document.
     """
     outcome = _outcome(kind, delivery)
     request = RequestRecord(
@@ -58,7 +59,7 @@ def request_change(
     )
     if outcome is Outcome.STOPPED and kind in STOPS and delivery.state is not State.RECALLED:
         moved = move(delivery, Event.RECALL, sealer=sealer, now=now, reason="recalled")
-        assert moved.entry is not None  # noqa: S101  it was not recalled before
+        assert moved.entry is not None  # noqa: S101  the delivery was not recalled before
         return ChangeResult(delivery=moved.delivery, request=request, entry=moved.entry)
     entry = sealer.seal(
         Entry(
@@ -66,7 +67,7 @@ def request_change(
             at=now,
             package_id=delivery.package_id,
             delivery_id=delivery.id,
-            occurrence=f"{by_package} {delivery.last_entry}",  # it may be sent again
+            occurrence=f"{by_package} {delivery.last_entry}",  # the change may be resent
             prev=delivery.last_entry,
             reason=outcome.value,
             recipient=delivery.address,
@@ -83,48 +84,48 @@ def with_holders(
     concerned: Iterable[tuple[Kind, Delivery]],
     offices: Mapping[str, Collection[str]],
 ) -> tuple[Admission, Mapping[str, str]]:
-    """Route a request to the offices that have the document, in addition to those addressed.
+    """Route a change request to the offices that hold the document as well as its addressees.
 
     A document may have gone to another office than the one addressed: an operator redirected it, or
     the rule of a divided office chose another successor. The request then follows the document.
 
     Args:
-        admission: of the package that asks, with the routes to the addresses it names.
-        concerned: the deliveries that the request is about, and what it asks of them.
-        offices: address → the offices that it stands for.
+        admission: the admission of the requesting package, with the routes to its addresses.
+        concerned: the affected deliveries, each with the kind of change requested.
+        offices: the offices that each address resolves to.
 
     Returns:
         the admission with all routes, and a mapping from each office that received the document to
         the office that receives the request.
     """
     routes = {route.address: route for route in admission.routes}
-    goes_to = {
+    request_offices = {
         office: route.office_id
         for route in admission.routes
         for office in offices.get(route.address, ())
     }
-    goes_to |= {route.office_id: route.office_id for route in admission.routes}
+    request_offices |= {route.office_id: route.office_id for route in admission.routes}
     for kind, delivery in concerned:
-        if delivery.office_id in goes_to or _outcome(kind, delivery) is not Outcome.PENDING:
+        if delivery.office_id in request_offices or _outcome(kind, delivery) is not Outcome.PENDING:
             continue
         routes[OrganId(delivery.address)] = route_to_holder(delivery)
-        goes_to[delivery.office_id] = delivery.office_id
-    # An address has one delivery. Where that follows a document, its office answers in the place of
-    # the one that the address leads to.
+        request_offices[delivery.office_id] = delivery.office_id
+    # Each address has one delivery. If that delivery follows a document, the office that holds the
+    # document answers instead of the office that the address resolves to.
     reached = {route.office_id for route in routes.values()}
-    instead = {
+    substitutes = {
         route.office_id: routes[route.address].office_id
         for route in admission.routes
         if route.office_id not in reached
     }
-    goes_to = {office: instead.get(asked, asked) for office, asked in goes_to.items()}
-    return replace(admission, routes=tuple(routes.values())), goes_to
+    request_offices = {office: substitutes.get(target, target) for office, target in request_offices.items()}
+    return replace(admission, routes=tuple(routes.values())), request_offices
 
 
 def routes_to_removed(
     admission: Admission, concerned: Iterable[tuple[Kind, Delivery]], reached: Collection[str]
 ) -> dict[str, Route]:
-    """Return by address the routes to offices that an update removes, and that do not get it.
+    """Return routes, by address, to offices that an update removes but does not reach.
 
     ``admission`` and the offices in ``reached`` are the results of :func:`with_holders`.
     """
@@ -139,7 +140,7 @@ def routes_to_removed(
 
 
 def route_to_holder(delivery: Delivery) -> Route:
-    """Return the route of a request that follows a delivery to its office."""
+    """Return the route of a change request to the office that holds a delivery's document."""
     return Route(
         address=OrganId(delivery.address),
         office_id=delivery.office_id,

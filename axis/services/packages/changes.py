@@ -1,4 +1,4 @@
-"""Records one recall, update or replacement package and applies it to the affected deliveries."""
+"""Record a recall, update or replacement package and apply it to the affected deliveries."""
 
 from __future__ import annotations
 
@@ -50,14 +50,18 @@ from axis.store.retention import packages_purged
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Change:
-    """The records of a change package and its effects; the package's records are written first."""
+    """The database records of a recall, update or replacement, and its effects.
+
+    The records of the package are written before the effects.
+    """
 
     records: Records
     asked: tuple[ChangeResult, ...] = ()
-    added: tuple[Delivery, ...] = ()  #: of the original, to receivers that an update adds
+    added: tuple[Delivery, ...] = ()  #: deliveries of the original to newly added receivers
     entries: tuple[SealedEntry, ...] = ()
-    waits_for: str | None = None  #: of a recall: DocumentId of a document still to arrive
-    missing_original: str | None = None  #: of an update: DocumentId of a document that never will
+    waits_for: str | None = None  #: DocumentId of a recalled document that has not arrived yet
+    #: DocumentId of an update's original that will never arrive
+    missing_original: str | None = None
 
     @property
     def stopped(self) -> set[UUID]:
@@ -68,12 +72,12 @@ class Change:
         return [change.delivery for change in self.asked if change.delivery.state is State.RECALLED]
 
     def apply(self, connection: sa.Connection) -> None:
-        """Write the effects, in the same transaction as the records of the package."""
-        save_deliveries(connection, [asking.delivery for asking in self.asked])
-        add_requests(connection, [asking.request for asking in self.asked])
+        """Write the effects of the change in the same transaction as its package records."""
+        save_deliveries(connection, [result.delivery for result in self.asked])
+        add_requests(connection, [result.request for result in self.asked])
         add_deliveries(connection, self.added)
         end_requests(connection, self._stopped())
-        append(connection, [*(asking.entry for asking in self.asked), *self.entries])
+        append(connection, [*(result.entry for result in self.asked), *self.entries])
         if self.waits_for is not None:
             add_early_recall(connection, self.records.package, self.waits_for)
         if self.missing_original is not None:
@@ -88,9 +92,9 @@ def write_change(
     papers: Collection[str],
     now: datetime,
 ) -> Change:
-    """Return the effects of an admitted change package; locks the deliveries that it affects."""
+    """Lock the deliveries affected by an admitted change package and return its effects."""
     admission = judged.admission
-    assert admission is not None  # noqa: S101  only admitted packages come here
+    assert admission is not None  # noqa: S101  only admitted packages are passed in
     envelope = admission.envelope
     assert isinstance(envelope, DocumentEnvelope)  # noqa: S101
     senders = {admission.sender_office, *judged.inherited}
@@ -104,12 +108,12 @@ def write_change(
         )
     except AxisError as error:
         return Change(records=write_refused(judged, error.refusal, sealer, now=now))
-    locked = lock_deliveries(connection, {asked.target.delivery_id for asked in plan.asked})
-    concerned = [(asked.kind, locked[asked.target.delivery_id]) for asked in plan.asked]
-    admission, goes_to = with_holders(admission, concerned, judged.offices)
+    locked = lock_deliveries(connection, {requested.target.delivery_id for requested in plan.asked})
+    concerned = [(requested.kind, locked[requested.target.delivery_id]) for requested in plan.asked]
+    admission, request_offices = with_holders(admission, concerned, judged.offices)
     # The sender's axis cannot know that a removed office has not fetched the document, and waits
     # for a delivery of the update to it. That delivery is recorded, and stopped below.
-    withheld = routes_to_removed(admission, concerned, goes_to) if admission.from_peer else {}
+    withheld = routes_to_removed(admission, concerned, request_offices) if admission.from_peer else {}
     admission = replace(admission, routes=(*admission.routes, *withheld.values()))
     if not admission.routes:
         refusal = not_here(envelope, judged.notice.system_id).refusal
@@ -122,37 +126,37 @@ def write_change(
     concerned += [
         (Kind.REMOVAL, delivery) for delivery in records.deliveries if delivery.address in withheld
     ]
-    asked = tuple(
+    requested = tuple(
         request_change(
             delivery,
             kind=kind,
             by_package=judged.notice.package_id,
             sealer=sealer,
             now=now,
-            office_id=goes_to.get(delivery.office_id),
+            office_id=request_offices.get(delivery.office_id),
         )
         for kind, delivery in concerned
     )
     added, entries = _add(connection, plan, admission, sealer, now=now)
-    gets_it = {delivery.address for delivery in records.deliveries}
-    back = [
+    addressed = {delivery.address for delivery in records.deliveries}
+    update_deliveries = [
         _give_back(records, address, number, admission, sealer, now=now)
         for number, address in enumerate(plan.back)
-        if address not in gets_it
+        if address not in addressed
     ]
     return Change(
         records=records,
-        asked=asked,
-        added=(*added, *(delivery for delivery, _ in back)),
-        entries=(*entries, *(entry for _, entry in back)),
-        # Only a link keeps the order: any other update may just have overtaken its document.
+        asked=requested,
+        added=(*added, *(delivery for delivery, _ in update_deliveries)),
+        entries=(*entries, *(entry for _, entry in update_deliveries)),
+        # Only a peer link preserves order. Any other update may have overtaken its document.
         missing_original=plan.missing_original if admission.from_peer else None,
     )
 
 
 def _known(
     connection: sa.Connection,
-    judged: ValidatedPackage,
+    validated: ValidatedPackage,
     admission: Admission,
     envelope: DocumentEnvelope,
     senders: Collection[str],
@@ -161,15 +165,15 @@ def _known(
     """Look up the documents that a change may refer to, with their deliveries and requests."""
     names = dict.fromkeys(named_in(envelope), senders)
     deliveries = with_updates(connection, addressed_under(connection, names, papers=papers), names)
-    every = [delivery for group in deliveries.values() for delivery in group]
-    packages = {delivery.package_id for delivery in every}
+    all_deliveries = [delivery for group in deliveries.values() for delivery in group]
+    packages = {delivery.package_id for delivery in all_deliveries}
     requests = requests_to(connection, packages)
-    groups = {code for code in receivers_in(envelope) if not judged.offices.get(code)}
+    groups = {code for code in receivers_in(envelope) if not validated.offices.get(code)}
     added: dict[str, str] = {route.address: route.office_id for route in admission.added}
     return Known(
         deliveries=deliveries,
         taken_off={key for key, kind, _ in requests if kind is Kind.REMOVAL},
-        asked_back={delivery.delivery_id for delivery in every if delivery.state is State.RECALLED}
+        asked_back={delivery.delivery_id for delivery in all_deliveries if delivery.state is State.RECALLED}
         | {
             key
             for key, kind, outcome in requests
@@ -177,7 +181,7 @@ def _known(
         },
         by_group=addressed_as_members(connection, packages, groups) if groups and packages else {},
         purged=packages_purged(connection, packages) if envelope.added else (),
-        offices={**{code: (office_id,) for code, office_id in added.items()}, **judged.offices},
+        offices={**{code: (office_id,) for code, office_id in added.items()}, **validated.offices},
         added=added,
         added_at_peers={
             route.address: route.system_id for route in admission.added if route.to_peer
@@ -221,7 +225,7 @@ def _give_back(
     *,
     now: datetime,
 ) -> tuple[Delivery, SealedEntry]:
-    """Return a delivery of the update itself to a receiver that has no earlier version."""
+    """Return a delivery of an update to a receiver that has no earlier version."""
     (route,) = [route for route in admission.added if route.address == address]
     position = max(sibling.position for sibling in records.deliveries) + 1 + number
     return further_delivery(records.deliveries[0], route, position, sealer, now=now)
@@ -232,15 +236,16 @@ def stop_recalled_before(
 ) -> set[UUID]:
     """Apply recalls that arrived before their documents; return the ids of recalled deliveries.
 
-    A recall can overtake its document when several relays run, or when it uses the express lane.
-    It stops one document only: the first that comes, and none of several that come together.
+    A recall can overtake its document when several relays run, or when it uses the express lane. It
+    stops only the first document that arrives. If several different documents arrive together, it
+    stops none of them.
     """
     names = {document.package.document_id for document in documents if document.package.document_id}
-    asked: list[ChangeResult] = []
+    results: list[ChangeResult] = []
     for recall in early_recalls(connection, names) if names else ():
-        meant = [document for document in documents if recall.is_about(document.package)]
+        matching = [document for document in documents if recall.is_about(document.package)]
         before = {r.target_package_id for r in requests_among(connection, [recall.package_id])}
-        packages = [*packages_by_id(connection, before).values(), *(d.package for d in meant)]
+        packages = [*packages_by_id(connection, before).values(), *(d.package for d in matching)]
         if len({(package.sign, package.subject) for package in packages}) != 1:
             continue
         receivers = deliveries_of(connection, [recall.package_id])
@@ -248,15 +253,15 @@ def stop_recalled_before(
         # The code of a closed office stands for that office, not for its successor's own copy.
         inherited = served_by_successors(connection, recall.package_id)
         offices = {delivery.office_id for delivery in receivers if delivery.id not in inherited}
-        asked += [
+        results += [
             request_change(
                 delivery, kind=Kind.RECALL, by_package=recall.package_id, sealer=sealer, now=now
             )
-            for document in meant
+            for document in matching
             for delivery in document.deliveries
             if delivery.address in addresses or delivery.office_id in offices
         ]
-    save_deliveries(connection, [asking.delivery for asking in asked])
-    add_requests(connection, [asking.request for asking in asked])
-    append(connection, [asking.entry for asking in asked])
-    return {asking.delivery.id for asking in asked}
+    save_deliveries(connection, [result.delivery for result in results])
+    add_requests(connection, [result.request for result in results])
+    append(connection, [result.entry for result in results])
+    return {result.delivery.id for result in results}

@@ -1,7 +1,8 @@
-"""Records a batch in one transaction: verdicts, deliveries and ledger entries, all or nothing.
+"""Record the verdicts, deliveries and ledger entries of a batch in one transaction.
 
-Documents are written first, in bulk; then recalls, updates and replacements, one by one; then
-statuses. A change therefore finds a document that arrived just before it in the same batch.
+Documents are written first, in bulk. Recalls, updates and replacements follow one by one, and
+statuses come last. A change therefore finds a document that arrived just before it in the same
+batch.
 """
 
 from __future__ import annotations
@@ -41,10 +42,10 @@ from axis.store.recording import Records, save_batch
 
 log = logging.getLogger(__name__)
 
-#: How often a batch is retried because another relay recorded one of its packages meanwhile.
+#: Maximum attempts to commit a batch while other relays record the same packages concurrently.
 TRIES = 5
 
-#: A sender is told of so many deliveries in the notice of the verdict; more are read again.
+#: Maximum number of deliveries for which a result is kept in memory; larger results are reread.
 TOLD: Final = 20
 
 #: Refusals that point to a fault of the axis, or to an attack on it, rather than to the package.
@@ -53,11 +54,12 @@ ALARMING: Final = frozenset({"signature.verifiers-disagree", "examine.resource-l
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Committed:
-    """What the database holds about a batch after the commit."""
+    """The verdicts, delivery notices and results of a committed batch of packages."""
 
-    verdicts: Mapping[UUID, bool]  #: package → accepted, old verdicts included
+    verdicts: Mapping[UUID, bool]  #: whether each package is accepted, earlier verdicts included
     deliveries: Sequence[tuple[str, DeliveryNotice]]  #: system id and notice for its queue
-    results: Mapping[UUID, Result] = field(default_factory=dict)  #: of packages with few receivers
+    #: only for packages with few receivers
+    results: Mapping[UUID, Result] = field(default_factory=dict)
 
 
 def commit(
@@ -69,15 +71,17 @@ def commit(
     clock: Callable[[], datetime],
     types: TypeRegistry | None = None,
 ) -> Committed:
-    """Record a batch. An accepted package stays accepted, whatever the new verdict is.
+    """Record a batch of validated packages in one transaction.
 
-    A refusal is final until the same bytes are sent again: the cause (directory, certificates,
-    trust files, an earlier package) may have been corrected since. If the package passes now, it is
-    accepted, and the ledger keeps both verdicts.
+    An accepted package stays accepted, whatever the new verdict is.
+
+    A refusal is final until the same bytes are sent again, because the cause (directory,
+    certificates, trust files, an earlier package) may have been corrected since. If the package
+    passes now, it is accepted, and the ledger keeps both verdicts.
 
     Args:
         engine: the database.
-        batch: the judged packages; the same package may occur twice.
+        batch: the validated packages; the same package may occur twice.
         redelivered: packages whose intake notice RabbitMQ delivered before without getting an
             acknowledgement. A crash may have interrupted their processing, so it is completed.
         sealer: turns ledger entries into their final bytes.
@@ -103,7 +107,7 @@ def commit(
 
 @dataclass(slots=True)
 class _Recorded:
-    """What the transaction has recorded so far."""
+    """The packages and deliveries that a batch transaction has recorded so far."""
 
     judged_again: Collection[UUID] = ()  #: packages that were refused before and sent again
     saved: dict[UUID, Result] = field(default_factory=dict)
@@ -125,7 +129,7 @@ class _Recorded:
                 _warn_of_attachments(connection, records)
 
     def results(self) -> dict[UUID, Result]:
-        """Return what senders may be told without reading it again."""
+        """Return the results that can be sent to senders without rereading the database."""
         changed = {
             delivery.package_id for delivery in self.deliveries if delivery.id in self.stopped
         }
@@ -145,95 +149,95 @@ def _commit_once(
     types: TypeRegistry | None,
     now: datetime,
 ) -> Committed:
-    judged = {package.notice.package_id: package for package in batch}
-    documents = _documents(judged.values())
-    if changed := _changed(judged.values()):
+    validated = {package.notice.package_id: package for package in batch}
+    documents = _documents(validated.values())
+    if changed := _changed(validated.values()):
         lock_for_changes(connection, changed | {name for name, _ in documents})
-    old, earlier = verdicts_and_earlier(connection, judged, documents)
-    again = _judged_again(connection, judged, old)
-    fresh = {key: package for key, package in judged.items() if key not in old} | again
+    old, earlier = verdicts_and_earlier(connection, validated, documents)
+    revalidated = _judged_again(connection, validated, old)
+    fresh = {key: package for key, package in validated.items() if key not in old} | revalidated
     ordered = hold_to_order(connection, list(fresh.values()), types)
-    judged |= ordered.batch
-    new = [judged[key] for key in judged if key in fresh]
-    done = _Recorded(judged_again=again.keys())
+    validated |= ordered.batch
+    new = [validated[key] for key in validated if key in fresh]
+    progress = _Recorded(judged_again=revalidated.keys())
 
-    # 1. Documents and refusals, in bulk. Mailboxes sort by time, so each package of the batch has
-    #    its own: nobody finds an update before its document, or a later status before an earlier.
+    # 1. Documents and refusals, in bulk. Mailboxes sort by time, so each package gets a distinct
+    #    timestamp. An update thus never precedes its document, and statuses keep their order.
     documents_and_refusals = [
         package for package in new if not (_is_change(package) or _is_status(package))
     ]
     plain = [
-        _plain(package, sealer, now + INSTANT * (place + len(new) * ordered.later(package)))
-        for place, package in enumerate(documents_and_refusals)
+        _plain(package, sealer, now + INSTANT * (index + len(new) * ordered.later(package)))
+        for index, package in enumerate(documents_and_refusals)
     ]
     plain = _with_earlier(earlier, plain)
-    done.save(connection, plain)
-    done.stopped |= stop_recalled_before(connection, plain, sealer, now=now)
+    progress.save(connection, plain)
+    progress.stopped |= stop_recalled_before(connection, plain, sealer, now=now)
 
-    # 2. Changes of documents, one by one: each sees the effects of the one before, and of documents
-    #    that were sent again before it.
-    papers = (types or EDXML_TYPES).roles.papers
+    # 2. Document changes, one by one. Each sees the effects of the previous change and of the
+    #    documents that were resent before it.
+    document_types = (types or EDXML_TYPES).roles.papers
     changes = list(filter(_is_change, new))
     accepted = {key for key, verdict in old.items() if verdict.accepted}
     resent = {
-        key: judged[key]
+        key: validated[key]
         for key in accepted
-        if judged[key].notice.received_at != old[key].received_at
+        if validated[key].notice.received_at != old[key].received_at
     }
     at = now + INSTANT * len(plain)
     if changes:
         first = min(package.notice.received_at for package in changes)
         before = {key: p for key, p in resent.items() if p.notice.received_at < first}
-        done.reopened += send_again(connection, before, sealer, now=at)
-        at += INSTANT * len(done.reopened)
+        progress.reopened += send_again(connection, before, sealer, now=at)
+        at += INSTANT * len(progress.reopened)
     for package in changes:
-        change = write_change(connection, package, sealer, papers=papers, now=at)
-        done.save(connection, [change.records])
+        change = write_change(connection, package, sealer, papers=document_types, now=at)
+        progress.save(connection, [change.records])
         change.apply(connection)
-        done.stopped |= change.stopped
-        done.reopened += [delivery.id for delivery in change.added]
+        progress.stopped |= change.stopped
+        progress.reopened += [delivery.id for delivery in change.added]
         at += INSTANT
 
     # 3. Statuses, in bulk again.
     reports = list(filter(_is_status, new))
     statuses = write_statuses(connection, reports, sealer, types=types, now=at)
-    done.save(connection, statuses.records)
+    progress.save(connection, statuses.records)
     statuses.apply(connection)
-    done.stopped |= statuses.stopped
+    progress.stopped |= statuses.stopped
 
     # 4. Alarms for the operator, in the same transaction as the verdict.
     _raise_alarms(connection, new, now=now)
 
-    # 5. An accepted package that is sent again goes to the receivers that do not have it; a recall
-    #    that is sent again recalls what was sent again before it.
+    # 5. An accepted package that is resent goes to the receivers that do not have it. A resent
+    #    recall applies to the documents that were resent before it.
     if resent:
         at += INSTANT * len(reports)
-        done.reopened += send_again(connection, resent, sealer, now=at)
-        done.reopened += recall_again(connection, resent, sealer, now=at)
+        progress.reopened += send_again(connection, resent, sealer, now=at)
+        progress.reopened += recall_again(connection, resent, sealer, now=at)
 
     # 6. Deliveries with harmful attachments are parked before any receiver can see them.
-    if candidates := [*done.suspect, *done.reopened]:
-        done.stopped |= quarantine_deliveries(connection, candidates, sealer, now=now)
+    if candidates := [*progress.suspect, *progress.reopened]:
+        progress.stopped |= quarantine_deliveries(connection, candidates, sealer, now=now)
 
     # 7. Redelivered packages: a crash may have come after the commit and before the queues were
     #    notified, so they are notified again.
     interrupted = [package_id for package_id in redelivered if package_id in accepted]
     return Committed(
         verdicts={key: verdict.accepted for key, verdict in old.items()}
-        | {key: package.accepted for key, (package, _) in done.saved.items()},
-        results=done.results(),
+        | {key: package.accepted for key, (package, _) in progress.saved.items()},
+        results=progress.results(),
         deliveries=[
             (notification.delivery.system_id, notice_of(notification))
             for notification in [
                 *(
-                    _pending(delivery, judged[delivery.package_id])
-                    for delivery in done.deliveries
-                    if delivery.state in OPEN and delivery.id not in done.stopped
+                    _pending(delivery, validated[delivery.package_id])
+                    for delivery in progress.deliveries
+                    if delivery.state in OPEN and delivery.id not in progress.stopped
                 ),
                 *(pending_notifications(connection, packages=interrupted) if interrupted else ()),
                 *(
-                    pending_notifications(connection, deliveries=done.reopened)
-                    if done.reopened
+                    pending_notifications(connection, deliveries=progress.reopened)
+                    if progress.reopened
                     else ()
                 ),
             ]
@@ -275,24 +279,24 @@ def _warn_of_attachments(connection: sa.Connection, records: Records) -> None:
 
 
 def _judged_again(
-    connection: sa.Connection, judged: Mapping[UUID, ValidatedPackage], old: Mapping[UUID, Verdict]
+    connection: sa.Connection, validated: Mapping[UUID, ValidatedPackage], old: Mapping[UUID, Verdict]
 ) -> dict[UUID, ValidatedPackage]:
-    """Return the refused packages that were sent again since, locked.
+    """Lock and return the refused packages that were resent after their refusal.
 
-    An intake notice that a crash left in the queue belongs to the submission that was refused, as
-    its ``received_at`` shows; it changes nothing.
+    An intake notice that a crash left in the queue belongs to the refused submission, as its
+    ``received_at`` shows. Such a notice changes nothing.
     """
     resent = [
         key
         for key, verdict in old.items()
-        if not verdict.accepted and judged[key].notice.received_at != verdict.received_at
+        if not verdict.accepted and validated[key].notice.received_at != verdict.received_at
     ]
     refusals = lock_refused(connection, resent) if resent else {}
-    return {key: replace(judged[key], refused_before=code) for key, code in refusals.items()}
+    return {key: replace(validated[key], refused_before=code) for key, code in refusals.items()}
 
 
 def _documents(batch: Iterable[ValidatedPackage]) -> set[tuple[str, str]]:
-    """Return DocumentId and sending office of each admitted document."""
+    """Return the DocumentId and sending office of each admitted document."""
     return {
         (package.admission.envelope.named or "", package.admission.sender_office)
         for package in batch
@@ -329,27 +333,27 @@ def _with_earlier(
     return linked
 
 
-def _plain(judged: ValidatedPackage, sealer: Sealer, now: datetime) -> Records:
-    if judged.refusal is not None:
-        return write_refused(judged, judged.refusal, sealer, now=now)
-    assert judged.admission is not None  # noqa: S101  a package is refused or admitted
-    return write_accepted(judged, judged.admission, sealer, about=None, follows=None, now=now)
+def _plain(validated: ValidatedPackage, sealer: Sealer, now: datetime) -> Records:
+    if validated.refusal is not None:
+        return write_refused(validated, validated.refusal, sealer, now=now)
+    assert validated.admission is not None  # noqa: S101  a package is refused or admitted
+    return write_accepted(validated, validated.admission, sealer, about=None, follows=None, now=now)
 
 
-def _is_change(judged: ValidatedPackage) -> bool:
-    return judged.admission is not None and judged.admission.envelope.is_change
+def _is_change(validated: ValidatedPackage) -> bool:
+    return validated.admission is not None and validated.admission.envelope.is_change
 
 
-def _is_status(judged: ValidatedPackage) -> bool:
-    return judged.admission is not None and judged.admission.envelope.is_status
+def _is_status(validated: ValidatedPackage) -> bool:
+    return validated.admission is not None and validated.admission.envelope.is_status
 
 
-def _pending(delivery: Delivery, judged: ValidatedPackage) -> PendingNotification:
+def _pending(delivery: Delivery, validated: ValidatedPackage) -> PendingNotification:
     return PendingNotification(
         delivery=delivery,
-        digest=bytes.fromhex(judged.notice.digest),
-        size_bytes=judged.notice.size_bytes,
-        sender=judged.inspection.envelope.sender.organ_id if judged.inspection else "",
+        digest=bytes.fromhex(validated.notice.digest),
+        size_bytes=validated.notice.size_bytes,
+        sender=validated.inspection.envelope.sender.organ_id if validated.inspection else "",
     )
 
 

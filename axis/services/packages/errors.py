@@ -1,4 +1,4 @@
-"""Errors of the intake."""
+"""Errors raised when packages are submitted."""
 
 from __future__ import annotations
 
@@ -6,16 +6,16 @@ from axis.errors import AxisError, Refusal
 
 
 class IntakeBusyError(AxisError):
-    """The axis takes nothing more for a while; nothing of this package was accepted."""
+    """The axis is temporarily overloaded and did not accept the package."""
 
     code = "intake.busy"
 
 
 def set_aside_refusal(cause: str | None) -> Refusal | None:
-    """Return the message for sender and operator about a package that was set aside.
+    """Return the error shown to sender and operator for a package that was set aside.
 
     Args:
-        cause: what the axis failed with; None if the package is still being processed, for which
-            there is no message.
+        cause: the failure that stopped processing; None if the package is still being processed, in
+            which case the result is None.
     """
     return AxisError("intake.set-aside", cause=cause).refusal if cause is not None else None

@@ -1,4 +1,4 @@
-"""Accepts one package from an API: stores the bytes, then publishes the intake notice."""
+"""Receive a package from an API, store its body and publish its intake notice."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from axis.services.packages.backpressure import Backpressure
 from axis.services.packages.urgency import SCANNED_BYTES, PriorityScanner
 from axis.store.bodies import Bodies, StoredBody
 
-#: Bodies up to this size, as most are, are assembled in memory and stored by one call; at least as
-#: much as :class:`PriorityScanner` reads.
+#: Bodies up to this size (the majority) are assembled in memory and stored in one call. It must be
+#: at least the number of bytes that :class:`PriorityScanner` reads.
 SMALL: Final = 2 * SCANNED_BYTES
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Ticket:
-    """A package was stored and will be validated; this is not a receipt."""
+    """An acknowledgement that a package was stored for validation; not a signed receipt."""
 
     package_id: UUID
     digest: bytes
@@ -70,7 +70,7 @@ async def submit(
             await admit(_ticket(system_id, body))
 
     body, stored = await _store(pieces, bodies, max_bytes, scanner, admit_body)
-    # 2. Publish. From here the package will be judged: RabbitMQ has the notice on disk.
+    # 2. Publish. The package will now be validated, because RabbitMQ has the notice on disk.
     ticket = _ticket(system_id, body)
     notice = IntakeNotice(
         package_id=ticket.package_id,
@@ -96,7 +96,7 @@ def _ticket(system_id: str, body: StoredBody) -> Ticket:
 
 
 async def _store(
-    pieces: AsyncIterable[bytes],
+    chunks: AsyncIterable[bytes],
     bodies: Bodies,
     max_bytes: int,
     scanner: PriorityScanner,
@@ -104,38 +104,38 @@ async def _store(
 ) -> tuple[StoredBody, bool]:
     """Store a body; return its digest and size, and False if it was too large to be kept."""
     # A small body is assembled in memory and stored at once; a large one is streamed.
-    begun: list[bytes] = []
+    buffered: list[bytes] = []
     size = 0
-    source = aiter(pieces)
-    async for piece in source:
-        scanner.feed(piece)
-        begun.append(piece)
-        size += len(piece)
+    source = aiter(chunks)
+    async for chunk in source:
+        scanner.feed(chunk)
+        buffered.append(chunk)
+        size += len(chunk)
         if size > SMALL:
             break
     else:
         if size <= max_bytes:
-            whole = b"".join(begun)
+            whole = b"".join(buffered)
             digest = hashlib.sha256(whole).digest()
             await admit(StoredBody(digest=digest, size_bytes=size))
             return await asyncio.to_thread(bodies.put, whole), True
     with await asyncio.to_thread(bodies.writer) as writer:
-        over = False
-        async for piece in _chained(begun, source):  # the scanner has read enough
-            over = over or writer.size_bytes + len(piece) > max_bytes
-            if over:
-                writer.hash_only(piece)
+        is_too_large = False
+        async for chunk in _chained(buffered, source):  # the scanner has read enough
+            is_too_large = is_too_large or writer.size_bytes + len(chunk) > max_bytes
+            if is_too_large:
+                writer.hash_only(chunk)
             else:
-                await asyncio.to_thread(writer.write, piece)
+                await asyncio.to_thread(writer.write, chunk)
         received = StoredBody(digest=writer.digest, size_bytes=writer.size_bytes)
         await admit(received)
-        if over:
+        if is_too_large:
             return received, False
         return await asyncio.to_thread(writer.commit), True
 
 
-async def _chained(begun: list[bytes], rest: AsyncIterable[bytes]) -> AsyncIterator[bytes]:
-    while begun:
-        yield begun.pop(0)
-    async for piece in rest:
-        yield piece
+async def _chained(buffered: list[bytes], rest: AsyncIterable[bytes]) -> AsyncIterator[bytes]:
+    while buffered:
+        yield buffered.pop(0)
+    async for chunk in rest:
+        yield chunk

@@ -1,7 +1,7 @@
-"""Stops the intake while the ledger is not cosigned by witnesses, or not signed by the notary.
+"""Stop the intake while the ledger lacks witness cosignatures or the notary's signature.
 
-Both checks are optional (``[notary] witness_strict``, ``stop_after_s``) and off by default:
-accepted packages are in the database either way, and are signed when the notary works again.
+Both checks are optional (``[notary] witness_strict``, ``stop_after_s``) and off by default.
+Accepted packages are in the database either way, and are signed when the notary works again.
 """
 
 from __future__ import annotations
@@ -30,15 +30,15 @@ def _now() -> datetime:
 
 
 class _Signed(NamedTuple):
-    """How much of the ledger is signed."""
+    """The extent to which the ledger is covered by a signed checkpoint."""
 
     log: int | None
-    size: int  #: of the last checkpoint
-    is_behind: bool  #: there are entries beyond it
+    size: int  #: size of the last checkpoint
+    is_behind: bool  #: whether there are entries after the last checkpoint
 
 
 class LedgerHealth:
-    """Checks the ledger for :class:`axis.services.packages.backpressure.Backpressure`."""
+    """A check that the ledger is being signed and cosigned, used for intake back-pressure."""
 
     def __init__(
         self,
@@ -55,11 +55,13 @@ class LedgerHealth:
         self._behind: tuple[int | None, int, float] | None = None
 
     def reason_to_stop(self) -> str | None:
-        """Return why the intake must stop: ``witnesses``, ``notary`` or ``database-away``; or None.
+        """Return the reason why the intake must stop, or None.
+
+        The reason is ``witnesses``, ``notary`` or ``database-away``.
 
         The notary counts as unable to sign if entries waited for ``stop_after_s`` and nothing was
-        signed in that time. The times of the entries do not matter, because a queue that is
-        processed late brings old entries.
+        signed in that time. The timestamps of the entries are ignored, because a queue that is
+        processed late produces old entries.
         """
         notary = self._settings.notary
         strict = notary.witness_strict and notary.witness_quorum > 0
@@ -75,7 +77,7 @@ class LedgerHealth:
             _LOG.warning("intake stopped", extra={"code": error.code})
             return "witnesses"
         except DatabaseUnavailableError:
-            return "database-away"  # cannot tell now
+            return "database-away"  # the ledger's state cannot be determined
         return None
 
     def _read(self) -> _Signed:

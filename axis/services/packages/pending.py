@@ -1,6 +1,6 @@
-"""Resubmits packages without a verdict: those lost with a queue, and those that were set aside.
+"""Resubmit pending packages that were lost with a queue or set aside after a failure.
 
-An API that answers "accepted for validation, the result follows" records the package first. Its
+An API that responds "accepted for validation, the result follows" records the package first. Its
 intake notice is published again until there is a verdict, even if RabbitMQ lost its data.
 """
 
@@ -35,19 +35,19 @@ from axis.store.pending_packages import (
 
 log = logging.getLogger(__name__)
 
-#: Cause of packages that reached RabbitMQ's delivery limit: their workers ended before they did.
+#: Cause recorded for packages that reached RabbitMQ's delivery limit because their workers died.
 KILLED: Final = "worker-ended"
 
 #: How often a package that was set aside is retried automatically, each time after a restart.
 TRIED_BY_ITSELF: Final = 5
 
-#: The parking queue is checked every so many rounds, even if no package is due.
+#: Number of rounds between checks of the parking queue when no package is due.
 LOOK_EVERY: Final = 12
 
 
 @dataclass(slots=True, kw_only=True)
 class Resubmission:
-    """Publishes intake notices of packages without a verdict again."""
+    """A job that republishes the intake notices of packages that have no verdict yet."""
 
     engine: sa.Engine
     amqp: AmqpSettings
@@ -56,14 +56,13 @@ class Resubmission:
     _unreadable: int = 0  #: messages in the parking queue that are not notices
 
     async def round(self) -> int:
-        """Resubmit the packages that are due; return how many.
+        """Resubmit the pending packages that are due, and return their number.
 
         The first round also resubmits packages that were set aside, because the axis may have been
         fixed, and all packages if the intake queue is empty, because RabbitMQ may have lost data.
 
         Raises:
-            BusUnavailableError: RabbitMQ cannot be reached; the next round repeats this.
-            DatabaseUnavailableError: the database cannot be reached; likewise.
+            BusUnavailableError: RabbitMQ cannot be reached; the next round retries.
         """
         is_first, published = self._rounds == 0, 0
         now = self.clock()
@@ -71,21 +70,23 @@ class Resubmission:
         if is_first or is_due or self._rounds % LOOK_EVERY == 0:
             async with self._channel("axis clock, packages") as channel:
                 await self.record_parked(channel)
-                there = await channel.queue_declare(INTAKE_QUEUE, passive=True)
+                queue = await channel.queue_declare(INTAKE_QUEUE, passive=True)
                 packages = await asyncio.to_thread(self._read)
                 published = await self.publish(
                     channel,
                     [
                         package
                         for package in packages
-                        if package.is_due(now) or (is_first and _is_due_at_start(package, there))
+                        if package.is_due(now) or (is_first and _is_due_at_start(package, queue))
                     ],
                 )
         self._rounds += 1
         return published
 
     async def again(self, systems: Collection[str] | None) -> int:
-        """Resubmit all packages without a verdict, of these systems or of all; return how many.
+        """Resubmit all pending packages of the given systems, and return their number.
+
+        If ``systems`` is None, the packages of all systems are resubmitted.
 
         Raises:
             BusUnavailableError: RabbitMQ cannot be reached.
@@ -113,7 +114,7 @@ class Resubmission:
         published = [
             package for package, error in zip(packages, results, strict=True) if error is None
         ]
-        # After a crash before this, the notices are published once more, which changes nothing.
+        # A crash before this line causes the notices to be published again, which is harmless.
         await asyncio.to_thread(self._mark, published)
         return len(published)
 
@@ -123,13 +124,13 @@ class Resubmission:
         Delivery notices are dropped, because their deliveries are in the database already. Messages
         that are not notices of the axis stay in the queue.
         """
-        there = await channel.queue_declare(PARKED_QUEUE, passive=True)
-        if (there.message_count or 0) <= self._unreadable:
+        queue = await channel.queue_declare(PARKED_QUEUE, passive=True)
+        if (queue.message_count or 0) <= self._unreadable:
             return
         tags: list[int] = []
         packages: list[IntakeNotice] = []
         unreadable: list[bytes] = []
-        for _ in range(there.message_count or 0):
+        for _ in range(queue.message_count or 0):
             message = await channel.basic_get(PARKED_QUEUE)
             if not isinstance(message.delivery, aiormq.spec.Basic.GetOk):
                 break

@@ -1,4 +1,4 @@
-"""Builds the database records of a judged package: package, deliveries, ledger entries. Pure."""
+"""Build the package, delivery and ledger records of a validated package."""
 
 from __future__ import annotations
 
@@ -34,11 +34,11 @@ def write_accepted(
     follows: UUID | None,
     now: datetime,
 ) -> Records:
-    """Return the records of an accepted package.
+    """Return the database records of an accepted package.
 
     Args:
-        about: for a status: the delivery that it is about.
-        follows: for a status: the last ledger entry about that delivery.
+        about: for a status, the delivery that it refers to.
+        follows: for a status, the last ledger entry of that delivery.
     """
     notice, envelope = judged.notice, admission.envelope
     digest = bytes.fromhex(notice.digest)
@@ -69,7 +69,7 @@ def write_accepted(
         deliveries.append(
             _delivery(route, delivery_id, position, admission.lane, entry.entry_id, judged, now)
         )
-    told: tuple[UUID, UUID] | None = None
+    status_link: tuple[UUID, UUID] | None = None
     if about is not None and isinstance(envelope, StatusEnvelope):
         status = sealer.seal(
             Entry(
@@ -86,12 +86,12 @@ def write_accepted(
             )
         )
         entries.append(status)
-        told = (about.delivery_id, status.entry_id)
+        status_link = (about.delivery_id, status.entry_id)
     return Records(
         package=_accepted_package(judged, admission, document_id, about, now),
         deliveries=tuple(deliveries),
         entries=tuple(entries),
-        about=told,
+        about=status_link,
         parts=tuple(
             PackagePart(
                 package_id=notice.package_id,
@@ -109,17 +109,20 @@ def write_accepted(
             answered_id for answered_id in envelope.answers if len(answered_id) <= _LONGEST_ID
         ),
         message=_message(judged, admission),
-        stories=frozenset(story for story in envelope.stories if len(story[1]) <= _LONGEST_ID),
+        stories=frozenset(case for case in envelope.stories if len(case[1]) <= _LONGEST_ID),
     )
 
 
-def _facts(judged: ValidatedPackage, admission: Admission) -> dict[str, str | int] | None:
-    """Return the public facts of an entry: revocation lists used, and the sending axis's entry."""
+def _facts(validated: ValidatedPackage, admission: Admission) -> dict[str, str | int] | None:
+    """Return the public facts of an acceptance entry in the ledger.
+
+    They name the revocation lists that were used and the ledger entry of the sending axis.
+    """
     facts: dict[str, str | int] = {}
     if admission.lists:
         facts["lists"] = ",".join(admission.lists)
-    if admission.from_peer and judged.notice.relayed:
-        facts["relayed"] = judged.notice.relayed
+    if admission.from_peer and validated.notice.relayed:
+        facts["relayed"] = validated.notice.relayed
     return facts or None
 
 
@@ -128,7 +131,7 @@ def write_refused(
 ) -> Records:
     """Return the records of a refused package, with the header fields that could be read.
 
-    If the same bytes were refused before, a new ledger entry is written only for another reason.
+    If the same bytes were refused before, a new ledger entry is written only if the reason differs.
     """
     notice = judged.notice
     envelope = judged.inspection.envelope if judged.inspection else None
@@ -169,7 +172,7 @@ def write_refused(
 def _consignment(
     route: Route,
     delivery_id: UUID,
-    judged: ValidatedPackage,
+    validated: ValidatedPackage,
     sealer: Sealer,
     acceptance: UUID,
     now: datetime,
@@ -180,7 +183,7 @@ def _consignment(
         Entry(
             event=Event.CONSIGNMENT_HELD if held else Event.CONTENT_CONSIGNMENT,
             at=now,
-            package_id=judged.notice.package_id,
+            package_id=validated.notice.package_id,
             delivery_id=delivery_id,
             prev=acceptance,
             recipient=route.address,
@@ -198,12 +201,12 @@ def _delivery(
     position: int,
     lane: Lane,
     entry_id: UUID,
-    judged: ValidatedPackage,
+    validated: ValidatedPackage,
     now: datetime,
 ) -> Delivery:
     return Delivery(
         id=delivery_id,
-        package_id=judged.notice.package_id,
+        package_id=validated.notice.package_id,
         position=position,
         address=route.address,
         office_id=route.office_id,
@@ -217,13 +220,13 @@ def _delivery(
 
 
 def _accepted_package(
-    judged: ValidatedPackage,
+    validated: ValidatedPackage,
     admission: Admission,
     document_id: str,
     about: Meaning | None,
     now: datetime,
 ) -> Package:
-    notice, envelope = judged.notice, admission.envelope
+    notice, envelope = validated.notice, admission.envelope
     document = envelope if isinstance(envelope, DocumentEnvelope) else None
     status = envelope if isinstance(envelope, StatusEnvelope) else None
     return Package(
@@ -257,12 +260,12 @@ def _priority(envelope: Envelope) -> int | None:
     return None if isinstance(envelope, StatusEnvelope) else envelope.priority
 
 
-def _message(judged: ValidatedPackage, admission: Admission) -> MessageRecord | None:
+def _message(validated: ValidatedPackage, admission: Admission) -> MessageRecord | None:
     envelope = admission.envelope
     if not isinstance(envelope, Message):
         return None
     return MessageRecord(
-        package_id=judged.notice.package_id,
+        package_id=validated.notice.package_id,
         type=envelope.type,
         version=envelope.version,
         sender_office=admission.sender_office,

@@ -1,4 +1,4 @@
-"""Caches the data that packages are validated against, and reloads it when it has changed."""
+"""Cache the reference data that packages are validated against, and reload it on change."""
 
 from __future__ import annotations
 
@@ -25,7 +25,10 @@ from axis.trust.material import Material, TrustFolder
 
 
 class ReferenceSource:
-    """Reloads directory, certificates, message types and trust material by their versions."""
+    """A cache of the directory, certificates, message types and trust material.
+
+    The data is reloaded when its version changes.
+    """
 
     def __init__(
         self,
@@ -47,7 +50,7 @@ class ReferenceSource:
         self._lock = threading.Lock()
 
     def current(self) -> Reference:
-        """Return the data in force now; costs two queries for the versions.
+        """Return the current reference data, at the cost of two version queries.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
@@ -58,7 +61,7 @@ class ReferenceSource:
                 material = self.trust.current(connection)
             if self._reference is None or versions != self._versions:
                 self._renew(material)
-                assert self._reference is not None  # noqa: S101  it was made a line before
+                assert self._reference is not None  # noqa: S101  set by the previous line
             elif self._reference.registry.material is not material:
                 registry = self._reference.registry.replace_material(material)
                 self._reference = replace(self._reference, registry=registry)
@@ -90,7 +93,7 @@ class ReferenceSource:
             )
 
     def _types(self, connection: sa.Connection, version: int) -> TypeRegistry:
-        """Return the message types; unchanged ones are reused with their compiled schemas."""
+        """Return the message types, reusing their compiled schemas if the version is unchanged."""
         if self._reference is None or self._versions is None or version != self._versions[2]:
             return load_types(connection)
         return self._reference.types
@@ -101,7 +104,7 @@ class ReferenceSource:
         return refresh_directory(connection, self._reference.directory)
 
     def types(self) -> TypeRegistry | None:
-        """Return the message types that the last batch was judged by."""
+        """Return the message types that the last batch was validated against."""
         return None if self._reference is None else self._reference.types
 
     def queued_systems(self) -> frozenset[str]:

@@ -1,4 +1,4 @@
-"""Mends refused packages with what the directory knows about the codes of offices."""
+"""Repair refused packages, using the directory to correct office codes."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ from axis.store.engine import open_engine
 
 __all__ = ["Mended", "known_directory", "mend_package", "possible_repairs"]
 
-_PREFIX: Final = "000.00.00."  #: what codes of provinces and ministries began with
-_MOST_BYTES: Final = 8 * 1024 * 1024  #: packages above are not looked at for a page
+_PREFIX: Final = "000.00.00."  #: former prefix of the codes of provinces and ministries
+_MOST_BYTES: Final = 8 * 1024 * 1024  #: no repairs are suggested for larger packages
 
 
 def mend_package(
@@ -33,17 +33,17 @@ def mend_package(
     now: datetime,
     reason: str | None = None,
 ) -> Mended:
-    """Return a refused package with every safe repair.
+    """Apply every safe repair to a refused package and return the result.
 
-    The sender's code becomes that of its only successor once the old one may no longer sign. Old
-    codes of recipients stay, because the axis finds the successor by itself.
+    The sender's code is replaced by that of its only successor once the old office may no longer
+    sign. Old recipient codes are kept, because the axis resolves their successors itself.
 
     Args:
         body: the refused package.
         directory: the offices; None leaves their codes as they are.
-        settings: of the installation.
+        settings: the settings of the installation.
         now: the time at which the package will be sent.
-        reason: why a document is recalled, updated or replaced, if the package does not say it.
+        reason: the reason for a recall, update or replacement, if the package gives none.
 
     Raises:
         AxisError: the package cannot be read, and no safe repair would change that.
@@ -75,9 +75,10 @@ def possible_repairs(
     *,
     now: datetime,
 ) -> tuple[Repair, ...]:
-    """Return the repairs after which a refused package has no fault of its own left.
+    """Return the repairs that would remove all envelope errors from a refused package.
 
-    The result is empty if there is none, or the package is large; ``read`` returns its bytes.
+    The result is empty if no repairs achieve that or the package is large. ``read`` returns the
+    body of the package.
     """
     refusal = package.refusal
     if refusal is None or not is_repairable(refusal.code):
@@ -85,11 +86,11 @@ def possible_repairs(
     if package.size_bytes > _MOST_BYTES:
         return ()
     try:
-        mended = mend_package(read(), directory, settings, now=now)
+        repaired = mend_package(read(), directory, settings, now=now)
     except AxisError:
         return ()
     limits = Limits(package_bytes=settings.limits.package_bytes)
-    return () if diagnose(mended.body, limits) else mended.repairs
+    return () if diagnose(repaired.body, limits) else repaired.repairs
 
 
 def known_directory(settings: Settings) -> Directory | None:
@@ -109,7 +110,7 @@ def known_directory(settings: Settings) -> Directory | None:
 
 
 def _known_code(directory: Directory, code: str) -> str:
-    """Return the code as the directory writes it; an unknown one as it is."""
+    """Return an office code as the directory spells it, or unchanged if it is unknown."""
     plain = tidy(code).upper()
     spellings = (code, plain, plain.removeprefix(_PREFIX), f"{_PREFIX}{plain}")
     return next((spelling for spelling in spellings if directory.holders(spelling)), code)

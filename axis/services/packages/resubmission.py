@@ -1,9 +1,9 @@
-"""Reopens ended deliveries when an accepted package is sent again, and repeats recalls.
+"""Reopen ended deliveries and repeat recalls when an accepted package is sent again.
 
-The same bytes from one system are the same package, so an eOffice can safely repeat a call whose
-answer was lost. If it sends again after a delivery expired, was refused, recalled, returned or
-given up, that delivery is opened again, so that the office receives the document after all. A
-recall that is sent again then recalls it once more.
+The same bytes from one system are the same package, so an eOffice can safely repeat a request whose
+response was lost. If it resends the package after a delivery expired or was refused, recalled,
+returned or given up, that delivery is reopened so that the office receives the document. A resent
+recall then recalls the document again.
 """
 
 from __future__ import annotations
@@ -36,10 +36,10 @@ from axis.store.outcomes import begin_anew, ended_without, returned_at
 from axis.store.requests import hand_on_requests, renew_requests, requests_among
 from axis.store.retention import bodies_came_again
 
-#: How much the clocks of two machines may differ.
+#: Maximum tolerated difference between the clocks of two machines.
 SKEW: Final = timedelta(minutes=1)
 
-#: Reason of a reopened delivery whose address is not in the package: the scheduler finds its way.
+#: Hold reason of a reopened delivery whose address is not in the package. The scheduler routes it.
 SENT_AGAIN: Final = "sent-again"
 
 
@@ -70,7 +70,7 @@ def send_again(
     for delivery, at in in_turn(ended, now):
         package = resent[delivery.package_id]
         if package.notice.received_at <= _ended_at(delivery, returned):
-            continue  # not a new submission: a call repeated, or a notice left by a crash, before
+            continue  # not a new submission, but an earlier retry or a notice left by a crash
         steps = _open(delivery, _route(package, delivery.address), sealer, at)
         entries += [step.entry for step in steps if step.entry is not None]
         opened.append(steps[-1].delivery)
@@ -83,7 +83,7 @@ def send_again(
 
 
 def _ended_at(delivery: Delivery, returned: Mapping[UUID, datetime]) -> datetime:
-    """Return the time after which a submission is a new one."""
+    """Return the time after which a resent package counts as a new submission."""
     at = returned.get(delivery.id)
     if at is not None and delivery.state not in OVER - {State.RECALLED}:
         return at
@@ -98,10 +98,10 @@ def recall_again(
     *,
     now: datetime,
 ) -> list[UUID]:
-    """Repeat recalls that are sent again after their documents were.
+    """Reapply resent recalls to the documents that were resent before them.
 
     Returns:
-        the ids of the deliveries by which offices are asked again.
+        the ids of the deliveries that carry the repeated requests to the offices.
     """
     requests = {
         (request.package_id, request.delivery_id): request
@@ -109,15 +109,15 @@ def recall_again(
         if request.package_id in resent and request.kind in STOPS
     }
     targets = lock_deliveries(connection, {delivery_id for _, delivery_id in requests})
-    asked: dict[UUID, ChangeResult] = {}
+    results: dict[UUID, ChangeResult] = {}
     for (package_id, delivery_id), request in requests.items():
-        target = asked[delivery_id].delivery if delivery_id in asked else targets[delivery_id]
+        target = results[delivery_id].delivery if delivery_id in results else targets[delivery_id]
         document = resent.get(target.package_id)
         if target.state is State.RECALLED or target.routed_at <= request.asked_at:
-            continue  # it was not sent again since
+            continue  # the document was not resent after the request
         if document and document.notice.received_at > resent[package_id].notice.received_at:
             continue
-        asked[delivery_id] = request_change(
+        results[delivery_id] = request_change(
             target,
             kind=request.kind,
             by_package=package_id,
@@ -125,22 +125,22 @@ def recall_again(
             now=now,
             office_id=request.office_id,
         )
-    if not asked:
+    if not results:
         return []
-    renew_requests(connection, [change.request for change in asked.values()])
-    save_deliveries(connection, [change.delivery for change in asked.values()])
-    append(connection, [change.entry for change in asked.values()])
-    pending = [change for change in asked.values() if change.request.outcome is Outcome.PENDING]
+    renew_requests(connection, [change.request for change in results.values()])
+    save_deliveries(connection, [change.delivery for change in results.values()])
+    append(connection, [change.entry for change in results.values()])
+    pending = [change for change in results.values() if change.request.outcome is Outcome.PENDING]
     return _deliver_requests(connection, pending, sealer, now=now)
 
 
 def _deliver_requests(
     connection: sa.Connection, pending: Sequence[ChangeResult], sealer: Sealer, *, now: datetime
 ) -> list[UUID]:
-    """Give each office that must answer the package that asks; return the ids of the deliveries.
+    """Deliver change packages to the offices that must answer; return the delivery ids.
 
-    An office that confirmed it gets it again. One that was stopped from getting the document the
-    first time may never have been sent the package.
+    An office that has confirmed the change package receives it again. An office whose delivery of
+    the document was stopped the first time may never have been sent the change package.
     """
     siblings: dict[UUID, list[Delivery]] = defaultdict(list)
     for delivery in deliveries_of(connection, {change.request.package_id for change in pending}):
@@ -160,7 +160,7 @@ def _deliver_requests(
         for delivery in own:
             if delivery.state is State.CONFIRMED:
                 reopened[delivery.id] = move(delivery, Event.SEND_AGAIN, sealer=sealer, now=now)
-        if own[0].office_id != request.office_id:  # it was merged or divided since
+        if own[0].office_id != request.office_id:  # the office was merged or divided since
             hand_on_requests(
                 connection, [(request.package_id, request.office_id, own[0].office_id)]
             )
@@ -176,16 +176,16 @@ def _deliver_requests(
 def _open(delivery: Delivery, route: Route | None, sealer: Sealer, now: datetime) -> list[Moved]:
     """Return the transitions that reopen a delivery; it is held if there is no route for it."""
     if route is not None and route.system_id is not None:
-        way = replace(delivery, office_id=route.office_id, system_id=route.system_id)
+        rerouted = replace(delivery, office_id=route.office_id, system_id=route.system_id)
         system, served = route.system_id, route.served
-        again = move(way, Event.SEND_AGAIN, sealer=sealer, now=now, system=system, served=served)
-        return [again]
-    again = move(delivery, Event.SEND_AGAIN, sealer=sealer, now=now)
+        transition = move(rerouted, Event.SEND_AGAIN, sealer=sealer, now=now, system=system, served=served)
+        return [transition]
+    transition = move(delivery, Event.SEND_AGAIN, sealer=sealer, now=now)
     reason = route.held_reason if route is not None else SENT_AGAIN
-    waiting = replace(again.delivery, system_id=None)
-    return [again, move(waiting, Event.HOLD, sealer=sealer, now=now, reason=reason)]
+    waiting = replace(transition.delivery, system_id=None)
+    return [transition, move(waiting, Event.HOLD, sealer=sealer, now=now, reason=reason)]
 
 
-def _route(judged: ValidatedPackage, address: str) -> Route | None:
-    routes = judged.admission.routes if judged.admission is not None else ()
+def _route(validated: ValidatedPackage, address: str) -> Route | None:
+    routes = validated.admission.routes if validated.admission is not None else ()
     return next((route for route in routes if route.address == address), None)

@@ -1,4 +1,4 @@
-"""Tells senders what became of their packages: verdicts, deliveries, and what still waits.
+"""Report verdicts, deliveries and pending packages to their senders.
 
 All functions that read the database raise DatabaseUnavailableError if it cannot be reached.
 """
@@ -28,7 +28,7 @@ from axis.store.packages import packages_by_id, packages_sent
 from axis.store.pending_packages import UnjudgedPackage, unjudged
 from axis.store.retention import is_purged
 
-#: Beginnings of the codes of errors that are in the envelope itself; a package can have several.
+#: Code prefixes of errors in the envelope itself. A package can have several such errors.
 _IN_ENVELOPE: Final = frozenset({"schema", "envelope", "attachment"})
 
 
@@ -42,24 +42,24 @@ class Verdict:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AwaitedVerdict:
-    """A package whose verdict is still to come."""
+    """A submitted package that has no verdict yet."""
 
     ticket: Ticket
-    refusal: Refusal | None  #: why the axis could not judge it yet, if it has failed to
+    refusal: Refusal | None  #: the failure that has prevented validation so far, if any
 
 
 def load_verdicts(engine: sa.Engine, package_ids: Collection[UUID]) -> Mapping[UUID, Verdict]:
-    """Return the verdicts that exist, with their deliveries."""
+    """Return the verdicts and deliveries of the given packages, omitting pending packages."""
     with reading(engine) as connection:
-        judged = judged_packages(connection, package_ids)
+        decided = judged_packages(connection, package_ids)
     return {
         package_id: Verdict(package=package, deliveries=tuple(deliveries))
-        for package_id, (package, deliveries) in judged.items()
+        for package_id, (package, deliveries) in decided.items()
     }
 
 
 def find_verdict(engine: sa.Engine, package_id: UUID) -> Verdict | None:
-    """Return the verdict on a package, or None while a refused one is judged again."""
+    """Return the verdict on a package, or None if it is missing or being revalidated."""
     verdict = load_verdicts(engine, [package_id]).get(package_id)
     if verdict is not None and verdict.package.refusal is not None:
         with transaction(engine) as connection:
@@ -86,20 +86,23 @@ def find_awaited(engine: sa.Engine, package_id: UUID, system_id: str) -> Awaited
 
 
 def list_unjudged(engine: sa.Engine, system_id: str) -> list[UnjudgedPackage]:
-    """Return the packages of a system that never had a verdict, the oldest first."""
+    """Return the packages of a system that have never had a verdict, oldest first."""
     with transaction(engine) as connection:
         packages = unjudged(connection, systems=[system_id])
-        judged = packages_by_id(connection, [package.notice.package_id for package in packages])
-    return [package for package in packages if package.notice.package_id not in judged]
+        decided = packages_by_id(connection, [package.notice.package_id for package in packages])
+    return [package for package in packages if package.notice.package_id not in decided]
 
 
 def packages_between(engine: sa.Engine, system_id: str, first: UUID, last: UUID) -> set[UUID]:
-    """Return the packages of a system with ids in a range, or at least two of them."""
+    """Return the ids of a system's packages in an id range.
+
+    If many packages match, the result is incomplete but still contains at least two.
+    """
     with transaction(engine) as connection:
-        judged = notifications.packages_between(connection, system_id, first, last)
-        others = unjudged(connection, systems=[system_id])
-    ids = [package.notice.package_id for package in others]
-    return {*judged, *(package_id for package_id in ids if first <= package_id <= last)}
+        decided = notifications.packages_between(connection, system_id, first, last)
+        pending = unjudged(connection, systems=[system_id])
+    ids = [package.notice.package_id for package in pending]
+    return {*decided, *(package_id for package_id in ids if first <= package_id <= last)}
 
 
 def sent_packages(
@@ -110,9 +113,10 @@ def sent_packages(
     only_open: bool = False,
     limit: int = 100,
 ) -> list[Verdict]:
-    """Return the newest verdicts on packages of a system, or only those with open deliveries.
+    """Return a page of the verdicts on a system's packages, newest first.
 
-    ``before`` has ``decided_at`` and id of the last package on the previous page.
+    ``only_open`` selects packages with open deliveries. ``before`` holds the ``decided_at`` and id
+    of the last package on the previous page.
     """
     with transaction(engine) as connection:
         packages = packages_sent(
@@ -127,10 +131,10 @@ def sent_packages(
 
 
 def check_body_kept(engine: sa.Engine, package_id: UUID) -> None:
-    """Check that the bytes of a package were not removed after the retention time.
+    """Check that the body of a package was not deleted at the end of its retention period.
 
     Raises:
-        AxisError: ``delivery.purged``: they were.
+        AxisError: ``delivery.purged``: the body was deleted.
     """
     with transaction(engine) as connection:
         if is_purged(connection, package_id):
@@ -140,7 +144,7 @@ def check_body_kept(engine: sa.Engine, package_id: UUID) -> None:
 def claim_idempotency_key(
     engine: sa.Engine, system_id: str, key: str, package_id: UUID, *, now: datetime
 ) -> UUID:
-    """Return the package that an idempotency key of a system stands for: this one if it is new."""
+    """Claim an idempotency key for a package, and return the id of the package holding it."""
     with transaction(engine) as connection:
         return claim_key(connection, system_id, key, package_id, at=now)
 
@@ -150,8 +154,8 @@ def all_errors(
 ) -> Sequence[Refusal]:
     """Return all errors in the envelope of a package, so that they can be corrected at once.
 
-    The list is empty if the package was accepted, or refused for another reason; ``read``, which
-    returns its bytes, is not called then.
+    The list is empty if the package was accepted or refused for another reason. In that case
+    ``read``, which returns the body of the package, is not called.
     """
     if package.refusal is None or package.refusal.code.partition(".")[0] not in _IN_ENVELOPE:
         return []

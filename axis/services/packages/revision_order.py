@@ -1,4 +1,4 @@
-"""Enforces the order of message revisions: each is accepted once, and only after the one before.
+"""Ensure that each revision of a message is accepted once, and only after its predecessor.
 
 Known revisions are read in the transaction that writes the batch. If another relay records the same
 revision first, the write fails and the batch is repeated on the new state.
@@ -21,7 +21,7 @@ from axis.store.messages import Revision, Series, revisions_of
 
 @dataclass(slots=True)
 class Ordered:
-    """A batch after the order of revisions was enforced."""
+    """A batch of packages in which out-of-order message revisions have been refused."""
 
     batch: Mapping[UUID, ValidatedPackage]
     after: dict[UUID, int] = field(default_factory=dict)  #: earlier revisions in the batch
@@ -34,15 +34,15 @@ class Ordered:
 def hold_to_order(
     connection: sa.Connection, batch: Sequence[ValidatedPackage], types: TypeRegistry | None
 ) -> Ordered:
-    """Return the packages by id; those that are out of order are refused."""
-    done = {package.notice.package_id: package for package in batch}
+    """Refuse out-of-order message revisions in a batch, and return its packages by id."""
+    packages = {package.notice.package_id: package for package in batch}
     ordered = [(package, series) for package in batch if (series := _series(package)) is not None]
     if not ordered or types is None:
-        return Ordered(done)
+        return Ordered(packages)
     known = revisions_of(connection, {series for _, series in ordered})
     after: dict[UUID, int] = {}
     counts: dict[Series, int] = {}
-    # Sorted by revision: one that arrived before its predecessor in the same batch is accepted.
+    # Sort by revision, so that a revision may arrive before its predecessor in the same batch.
     for package, series in sorted(ordered, key=lambda pair: _message(pair[0]).revision or 0):
         message, package_id = _message(package), package.notice.package_id
         accepted = known.setdefault(series, [])
@@ -50,15 +50,15 @@ def hold_to_order(
         try:
             _place(message, accepted, first=order.first if order else 1, itself=package_id)
         except AxisError as error:
-            done[package_id] = replace(package, admission=None, refusal=error.refusal)
+            packages[package_id] = replace(package, admission=None, refusal=error.refusal)
             continue
         accepted.append(Revision(message.revision or 0, package_id, message.content_sha256))
         after[package_id] = counts[series] = counts.get(series, -1) + 1
-    return Ordered(done, after)
+    return Ordered(packages, after)
 
 
 def _place(message: Message, accepted: Sequence[Revision], *, first: int, itself: UUID) -> None:
-    """Check that a revision is the next one, or the one that this very package already holds.
+    """Check that a message revision is the next in order or already belongs to this package.
 
     Raises:
         AxisError: ``order.revision-known``: another package with the same content holds this
@@ -67,7 +67,7 @@ def _place(message: Message, accepted: Sequence[Revision], *, first: int, itself
         AxisError: ``order.revision-early``: the revision before it was not accepted yet.
     """
     revision, key = message.revision or 0, message.order_key
-    following = max((earlier.number for earlier in accepted), default=first - 1) + 1
+    expected = max((earlier.number for earlier in accepted), default=first - 1) + 1
     same = next((earlier for earlier in accepted if earlier.number == revision), None)
     if same is not None and same.package_id != itself:
         if same.content == message.content_sha256:
@@ -79,22 +79,22 @@ def _place(message: Message, accepted: Sequence[Revision], *, first: int, itself
             revision=revision,
             key=key,
             package_id=str(same.package_id),
-            expected=following,
+            expected=expected,
         )
-    if same is None and revision != following:
-        raise AxisError("order.revision-early", revision=revision, key=key, expected=following)
+    if same is None and revision != expected:
+        raise AxisError("order.revision-early", revision=revision, key=key, expected=expected)
 
 
-def _series(judged: ValidatedPackage) -> Series | None:
-    if judged.admission is None or not isinstance(judged.admission.envelope, Message):
+def _series(validated: ValidatedPackage) -> Series | None:
+    if validated.admission is None or not isinstance(validated.admission.envelope, Message):
         return None
-    message = judged.admission.envelope
+    message = validated.admission.envelope
     if message.order_key is None:
         return None
-    return message.type, judged.admission.sender_office, message.order_key
+    return message.type, validated.admission.sender_office, message.order_key
 
 
-def _message(judged: ValidatedPackage) -> Message:
-    assert judged.admission is not None  # noqa: S101  only admitted messages have a series
-    assert isinstance(judged.admission.envelope, Message)  # noqa: S101
-    return judged.admission.envelope
+def _message(validated: ValidatedPackage) -> Message:
+    assert validated.admission is not None  # noqa: S101  only admitted messages have a series
+    assert isinstance(validated.admission.envelope, Message)  # noqa: S101
+    return validated.admission.envelope

@@ -1,4 +1,4 @@
-"""Sends packages from the axis's own host, and waits for their verdicts."""
+"""Send packages from the axis's own host, and wait for their verdicts."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ def send(
     timeout_s: float,
     clock: Callable[[], datetime],
 ) -> list[tuple[Ticket, Package | None]]:
-    """Submit packages, and return each with its verdict, or None if that does not come in time.
+    """Submit packages and return each ticket with its verdict, or with None on timeout.
 
     Args:
         engine: the database.
-        settings: of the installation.
+        settings: the settings of the installation.
         packages: for each package the system that sends it, and its exact bytes.
-        timeout_s: how long to wait after the last was submitted, in seconds.
+        timeout_s: how long to wait after the last package was submitted, in seconds.
         clock: returns the current time.
 
     Raises:
@@ -46,12 +46,13 @@ def send(
         BusUnavailableError, DatabaseUnavailableError: it is unknown what was accepted; send again.
     """
     since = clock()
-    # 1. Store the bytes, publish the notices. Crashes: see :mod:`axis.services.packages.intake`.
+    # 1. Store the bodies and publish the notices. For the effects of a crash, see
+    #    :mod:`axis.services.packages.intake`.
     tickets = asyncio.run(_submit(engine, settings, packages, clock))
     # 2. Wait.
     ids = [ticket.package_id for ticket in tickets]
     verdicts = wait_for_verdicts(engine, ids, timeout_s=timeout_s, since=since)
-    # 3. Record what is still to come, so that it comes even if RabbitMQ loses its data.
+    # 3. Record the pending packages, so that they are validated even if RabbitMQ loses its data.
     awaited = [
         ticket.notice for ticket in tickets if ticket.package_id not in verdicts and ticket.notice
     ]
@@ -61,7 +62,7 @@ def send(
 
 
 def system_of_sender(engine: sa.Engine, code: str, *, now: datetime) -> str:
-    """Return the system that acts for the office with a code.
+    """Return the id of the system that sends on behalf of the office with the given code.
 
     Raises:
         AxisError: ``sender.unknown-office``: no office has this code now.
@@ -95,7 +96,7 @@ async def _submit(
         )
         return [
             await submit(
-                pieces,
+                chunks,
                 system_id=system_id,
                 door="command",
                 now=clock(),
@@ -104,5 +105,5 @@ async def _submit(
                 max_bytes=settings.limits.package_bytes,
                 backpressure=backpressure,
             )
-            for system_id, pieces in packages
+            for system_id, chunks in packages
         ]

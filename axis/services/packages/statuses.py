@@ -1,4 +1,4 @@
-"""Applies status packages to the deliveries they refer to, or refuses them."""
+"""Apply status packages to the deliveries that they refer to, or refuse them."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ from axis.store.requests import (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answered:
-    """Requests that a status answers."""
+    """The change requests that a status package answers, with their outcome."""
 
     requests: tuple[Request, ...]
     outcome: Outcome
@@ -71,16 +71,16 @@ class Statuses:
         self._now = now
 
     def write_early(self) -> None:
-        """Apply the statuses that came before the registration (03) in the same batch.
+        """Apply the statuses that arrived before the registration (03) in the same batch.
 
-        Some systems report 03, 04 and 05 at once, on connections of their own.
+        Some systems report 03, 04 and 05 simultaneously on separate connections.
         """
         early, self._early = self._early, []
-        for judged in sorted(early, key=lambda package: _status_of(package).status_code.value):
-            self.write(judged, is_last=True)
+        for validated in sorted(early, key=lambda package: _status_of(package).status_code.value):
+            self.write(validated, is_last=True)
 
     def write(self, judged: ValidatedPackage, *, is_last: bool = False) -> None:
-        """Apply one status package, after the effects of those before it."""
+        """Apply one status package on top of the earlier statuses of the batch."""
         status, admission = _status_of(judged), judged.admission
         if self.records:
             self._now += INSTANT
@@ -110,9 +110,9 @@ class Statuses:
         concerned = [
             (Kind.TAKE_BACK, self._deliveries[target.delivery_id]) for target in meaning.asks
         ]
-        goes_to: Mapping[str, str] = {}
+        request_offices: Mapping[str, str] = {}
         if concerned:
-            admission, goes_to = with_holders(admission, concerned, judged.offices)
+            admission, request_offices = with_holders(admission, concerned, judged.offices)
         record = write_accepted(
             judged,
             _naming(admission, status, self._document_of(meaning, document_id)),
@@ -128,21 +128,21 @@ class Statuses:
         self._deliveries[about.id] = about
         if meaning.request is not None and meaning.effect is Effect.ADVANCE:
             self._answer(judged, meaning, status.status_code.value)
-        record = self._ask_back(judged, meaning, record, goes_to)
+        record = self._ask_back(judged, meaning, record, request_offices)
         self.records.append(record)
 
     def _document_of(self, meaning: Meaning, name: str) -> DocumentId:
-        """Return the DocumentId of the document that a status means by a name."""
+        """Return the DocumentId of the document that a status refers to by ``name``."""
         documents = self._addressed.get(name, ())
         return DocumentId(
             next((d.document_id for d in documents if d.package_id == meaning.package_id), name)
         )
 
     def _demand_used(self, status_code: str, document_id: str) -> None:
-        """Check that the message type of the document that the status refers to uses such a status.
+        """Check that the message type of the referenced document uses a status code.
 
         Raises:
-            AxisError: ``type.status-not-used``: it does not.
+            AxisError: ``type.status-not-used``: the type does not use this status.
         """
         for about in self._addressed.get(document_id, ())[:1]:
             if self._types is None:
@@ -174,38 +174,41 @@ class Statuses:
 
     def _ask_back(
         self,
-        judged: ValidatedPackage,
+        validated: ValidatedPackage,
         meaning: Meaning,
         record: Records,
-        goes_to: Mapping[str, str],
+        request_offices: Mapping[str, str],
     ) -> Records:
-        """Ask for documents back (status 13): stop unfetched deliveries, ask the other offices."""
+        """Apply a take-back request (status 13) to the deliveries of a document.
+
+        Deliveries that were not fetched are stopped. The other offices receive a change request.
+        """
         entries = list(record.entries)
         for target in meaning.asks:
             delivery = self._deliveries[target.delivery_id]
-            asked = request_change(
+            result = request_change(
                 delivery,
                 kind=Kind.TAKE_BACK,
-                by_package=judged.notice.package_id,
+                by_package=validated.notice.package_id,
                 sealer=self._sealer,
                 now=self._now,
-                office_id=goes_to.get(delivery.office_id),
+                office_id=request_offices.get(delivery.office_id),
             )
-            self._deliveries[target.delivery_id] = asked.delivery
-            self._asked.append(asked.request)
-            self._requests.append(asked.request)
-            entries.append(asked.entry)
-            if asked.request.outcome is Outcome.STOPPED:
+            self._deliveries[target.delivery_id] = result.delivery
+            self._asked.append(result.request)
+            self._requests.append(result.request)
+            entries.append(result.entry)
+            if result.request.outcome is Outcome.STOPPED:
                 self.stopped.add(target.delivery_id)
         return replace(record, entries=tuple(entries))
 
-    def _answer(self, judged: ValidatedPackage, meaning: Meaning, comes: str) -> None:
+    def _answer(self, validated: ValidatedPackage, meaning: Meaning, status_code: str) -> None:
         assert meaning.request is not None  # noqa: S101
-        outcome = Outcome.AGREED if comes == "15" else Outcome.REFUSED
-        meant = [
+        outcome = Outcome.AGREED if status_code == "15" else Outcome.REFUSED
+        matching = [
             known
             for known in self._requests
-            if known.office_id in _speaks_for(judged)
+            if known.office_id in _speaks_for(validated)
             and known.outcome is Outcome.PENDING
             and (
                 known.package_id == meaning.request.package_id
@@ -216,13 +219,13 @@ class Statuses:
             )
         ]
         self._requests = [
-            replace(known, outcome=outcome) if known in meant else known for known in self._requests
+            replace(known, outcome=outcome) if known in matching else known for known in self._requests
         ]
         self._answered.append(
             Answered(
-                requests=tuple(known.request for known in meant),
+                requests=tuple(known.request for known in matching),
                 outcome=outcome,
-                by_package=judged.notice.package_id,
+                by_package=validated.notice.package_id,
             )
         )
 
@@ -263,13 +266,13 @@ def write_statuses(
         for package in judged:
             name = _status_of(package).response_for.name
             wanted.setdefault(name, set()).update(_senders(package))
-        papers = (types or EDXML_TYPES).roles.papers
+        document_types = (types or EDXML_TYPES).roles.papers
         with_requests = {
             _status_of(package).response_for.name
             for package in judged
             if _status_of(package).status_code.value in {*FROM_SENDER, *ANSWERS}
         }
-        found = addressed_under(connection, wanted, papers=papers)
+        found = addressed_under(connection, wanted, papers=document_types)
         addressed = with_updates(connection, found, {name: wanted[name] for name in with_requests})
         if any(_status_of(package).status_code.value in ANSWERS for package in judged):
             packages = {
@@ -285,49 +288,52 @@ def write_statuses(
 
 
 def _touched(
-    judged: Sequence[ValidatedPackage],
+    validated: Sequence[ValidatedPackage],
     addressed: dict[str, list[Addressed]],
     requests: Sequence[RequestRecord],
 ) -> set[UUID]:
     """Return every delivery that a status of the batch may change."""
     touched = {known.delivery_id for known in requests}
-    for package in judged:
-        asks = _status_of(package).status_code.value in FROM_SENDER
-        # An office that changed its code or was closed is found through all offices behind it.
-        whom = _target(package) if asks else {"": _speaks_for(package)}
+    for package in validated:
+        is_from_sender = _status_of(package).status_code.value in FROM_SENDER
+        # Match all offices that an address resolves to, including recoded and closed offices.
+        addresses = _target(package) if is_from_sender else {"": _speaks_for(package)}
         named = addressed.get(_status_of(package).response_for.name, ())
-        touched |= {d.delivery_id for d in reached(named, addresses=whom)}
+        touched |= {d.delivery_id for d in reached(named, addresses=addresses)}
     return touched
 
 
 def _naming(admission: Admission, status: StatusEnvelope, document_id: DocumentId) -> Admission:
-    """Let the record of a status name the document as its sender did, so that both are found."""
+    """Make a status record use the DocumentId that the document's sender assigned.
+
+    A search then finds both the document and the status.
+    """
     if status.response_for.document_id == document_id:
         return admission
     named = structs.replace(status.response_for, document_id=document_id)
     return replace(admission, envelope=structs.replace(status, response_for=named))
 
 
-def _speaks_for(judged: ValidatedPackage) -> frozenset[str]:
+def _speaks_for(validated: ValidatedPackage) -> frozenset[str]:
     """Return the reporting office and the closed offices whose documents it receives."""
-    assert judged.admission is not None  # noqa: S101  only admitted packages come here
-    return judged.inherited | {judged.admission.sender_office}
+    assert validated.admission is not None  # noqa: S101  only admitted packages are passed in
+    return validated.inherited | {validated.admission.sender_office}
 
 
-def _target(judged: ValidatedPackage) -> dict[str, frozenset[str]]:
-    """Return the address in ResponseFor/OrganId with the offices that it stands for."""
-    (address,) = _status_of(judged).addresses
-    return {address: judged.offices.get(address, frozenset())}
+def _target(validated: ValidatedPackage) -> dict[str, frozenset[str]]:
+    """Map the address in a status's ResponseFor/OrganId to the offices it resolves to."""
+    (address,) = _status_of(validated).addresses
+    return {address: validated.offices.get(address, frozenset())}
 
 
-def _senders(judged: ValidatedPackage) -> frozenset[str]:
+def _senders(validated: ValidatedPackage) -> frozenset[str]:
     """Return the offices that may have sent the document that a status refers to."""
-    asks = _status_of(judged).status_code.value in FROM_SENDER
-    (target,) = _target(judged).values()
-    return _speaks_for(judged) if asks else target
+    is_from_sender = _status_of(validated).status_code.value in FROM_SENDER
+    (target,) = _target(validated).values()
+    return _speaks_for(validated) if is_from_sender else target
 
 
-def _status_of(judged: ValidatedPackage) -> StatusEnvelope:
-    assert judged.admission is not None  # noqa: S101  only admitted packages come here
-    assert isinstance(judged.admission.envelope, StatusEnvelope)  # noqa: S101
-    return judged.admission.envelope
+def _status_of(validated: ValidatedPackage) -> StatusEnvelope:
+    assert validated.admission is not None  # noqa: S101  only admitted packages are passed in
+    assert isinstance(validated.admission.envelope, StatusEnvelope)  # noqa: S101
+    return validated.admission.envelope

@@ -1,4 +1,6 @@
-"""Answers systems that submit packages in messages, and wait for the verdicts without a connection.
+"""Look up verdicts and receipts for systems that submit packages asynchronously.
+
+These systems submit packages in messages and hold no connection while they wait.
 
 All functions raise DatabaseUnavailableError if the database cannot be reached.
 """
@@ -28,7 +30,7 @@ from axis.store.packages import package_by_id, packages_by_id
 def is_uploaded(
     engine: sa.Engine, bodies: Bodies, system_id: str, digest: bytes, size: int, *, now: datetime
 ) -> bool:
-    """Return whether this system uploaded the bytes of a package; they are kept for a while."""
+    """Return whether a system has uploaded a package body, and if so retain it for a while."""
     wanted = ("sha256", digest)
     with transaction(engine) as connection:
         found = parts_brought(connection, system_id, [wanted], now=now).get(wanted)
@@ -42,12 +44,12 @@ def read_verdicts(
     owed: Collection[tuple[IntakeNotice, str]],
     answered: Collection[UUID],
 ) -> Mapping[UUID, Package]:
-    """Return the verdicts that exist, and record which answers are owed.
+    """Return the available verdicts on packages, and record which replies are outstanding.
 
     Args:
         engine: the database.
-        package_ids: the packages whose senders wait.
-        owed: packages that wait for long, with the data that :func:`owed_answers` returns.
+        package_ids: the packages whose senders are waiting.
+        owed: long-pending packages, each with the reply data that :func:`owed_answers` returns.
         answered: packages whose senders have received the verdict.
     """
     with transaction(engine) as connection:
@@ -61,13 +63,13 @@ def read_verdicts(
 
 
 def owed_answers(engine: sa.Engine) -> list[str]:
-    """Return the data of the answers that are recorded as owed."""
+    """Return the stored data of the replies that are still owed to senders."""
     with transaction(engine) as connection:
         return unjudged.owed_answers(connection)
 
 
 def read_receipts(source: ReceiptSource, package_ids: Collection[UUID]) -> Mapping[UUID, str]:
-    """Return the receipts for the acceptance of those packages that have been signed."""
+    """Return the signed acceptance receipts of packages, omitting any not yet signed."""
     with reading(source.engine) as connection:
         entries = entries_of(connection, package_ids)
     accepted = [

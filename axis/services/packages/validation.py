@@ -1,4 +1,4 @@
-"""Decides on one package: whether it is admitted, and which receivers it goes to. Pure."""
+"""Decide whether a package is accepted, and determine its receivers."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from axis.trust.registry import Registry
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Reference:
-    """The data that packages are validated against; immutable, replaced as a whole on a change."""
+    """An immutable snapshot of the reference data that packages are validated against."""
 
     directory: Directory
     registry: Registry
@@ -39,32 +39,32 @@ class Reference:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ValidatedPackage:
-    """A package with its verdict: either an admission or a refusal."""
+    """A validated package with its verdict, which is either an admission or a refusal."""
 
     notice: IntakeNotice
-    inspection: Inspection | None  #: None where it could not be read
+    inspection: Inspection | None  #: None if the package could not be read
     admission: Admission | None
     refusal: Refusal | None
-    refused_before: str | None = None  #: the code, where the same bytes were refused before
-    #: of changes and statuses: the closed offices whose documents the sender receives
+    refused_before: str | None = None  #: the earlier refusal code, if these bytes were refused
+    #: For changes and statuses, the closed offices whose documents the sender receives.
     inherited: frozenset[str] = frozenset()
-    #: of changes and statuses: the offices behind each address that the package names
+    #: For changes and statuses, the offices that each address in the package resolves to.
     offices: Mapping[str, frozenset[str]] = field(default_factory=dict)
 
 
 def judge(
     notice: IntakeNotice,
-    examined: Inspection | Refusal | None,
+    inspected: Inspection | Refusal | None,
     reference: Reference,
     *,
     now: datetime,
     parts: Parts = NO_PARTS,
 ) -> ValidatedPackage:
-    """Return the verdict on a package at the time ``now``.
+    """Validate a package and return its verdict as of the time ``now``.
 
     Args:
         notice: the intake notice of the package.
-        examined: the content of the package, or why it cannot be read; None if it was over the size
+        inspected: the content of the package, or why it cannot be read; None if it was over the size
             limit and was not kept.
         reference: the data to validate against.
         now: the time that validity periods are compared with.
@@ -72,15 +72,15 @@ def judge(
     """
     inspection: Inspection | None = None
     try:
-        if examined is None:
+        if inspected is None:
             raise EnvelopeError(
                 "envelope.too-large", limit=reference.limits.package_bytes, got=notice.size_bytes
             )
-        if isinstance(examined, Refusal):
+        if isinstance(inspected, Refusal):
             return ValidatedPackage(
-                notice=notice, inspection=None, admission=None, refusal=examined
+                notice=notice, inspection=None, admission=None, refusal=inspected
             )
-        inspection = examined
+        inspection = inspected
         admission = admit(
             inspection,
             system_id=notice.system_id,
@@ -97,15 +97,15 @@ def judge(
         return ValidatedPackage(
             notice=notice, inspection=inspection, admission=None, refusal=error.refusal
         )
-    judged = ValidatedPackage(
+    validated = ValidatedPackage(
         notice=notice, inspection=inspection, admission=admission, refusal=None
     )
     envelope, directory = admission.envelope, reference.directory
     if not (envelope.is_change or envelope.is_status):
-        return judged
+        return validated
     codes = receivers_in(envelope) if isinstance(envelope, DocumentEnvelope) else envelope.addresses
     return replace(
-        judged,
+        validated,
         inherited=inherited_offices(directory, admission.sender_office, now),
         offices={code: inherited_codes(directory, code, now) for code in codes},
     )

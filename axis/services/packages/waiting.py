@@ -1,4 +1,4 @@
-"""Waits for the verdicts on packages, to answer their senders."""
+"""Wait for the verdicts on packages in order to respond to their senders."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def wait_for_verdicts(
     timeout_s: float,
     since: datetime | None = None,
 ) -> Mapping[UUID, Package]:
-    """Return the verdicts that are available within ``timeout_s``; others are left out.
+    """Return the verdicts on packages that become available within ``timeout_s``.
 
     A refused package may pass when it is sent again. With ``since``, a time before it was
     submitted, the function waits for a new verdict instead of returning an older refusal at once.
@@ -57,17 +57,17 @@ def wait_for_verdicts(
 
 
 def record_awaited(engine: sa.Engine, notices: Iterable[IntakeNotice]) -> None:
-    """Record that the senders of packages wait for verdicts.
+    """Record packages as pending, because their senders are waiting for verdicts.
 
     The packages are then published to the relay again, even if RabbitMQ has lost its data.
 
     Raises:
-        DatabaseUnavailableError: it is not recorded; the senders must send again.
+        DatabaseUnavailableError: nothing was recorded; the senders must send again.
     """
     with transaction(engine) as connection:
         add_unjudged(connection, notices)
 
 
 def may_change(package: Package, since: datetime | None) -> bool:
-    """Tell whether a refusal is older than the submission at ``since``, so that it may change."""
+    """Return whether a refusal predates the submission at ``since`` and may still change."""
     return since is not None and package.refusal is not None and package.decided_at < since

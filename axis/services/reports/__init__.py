@@ -1,1 +1,1 @@
-"""Reports: daily, weekly and monthly figures on documents, deadlines and backlogs."""
+"""Produce daily, weekly and monthly statistics on documents, deadlines and backlogs."""

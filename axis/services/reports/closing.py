@@ -1,7 +1,7 @@
-"""Get, close and correct the figures of weeks and months.
+"""Get, close and correct weekly and monthly reports.
 
-Closed figures never change automatically. A correction is a new revision, made by a person with a
-reason; earlier revisions are kept.
+A closed report never changes automatically. A correction is a new revision that a user makes with a
+stated reason. Earlier revisions are kept.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def take(
     express: timedelta,
     days: Workdays,
 ) -> Report:
-    """Return the figures of a week or month: the closed ones, or else newly counted ones.
+    """Return the report of a week or month, computing it if the period is not closed yet.
 
     Raises:
         AxisError: ``report.period-in-future``: the period has not begun.
@@ -45,8 +45,8 @@ def take(
         raise AxisError(
             "report.period-in-future", period=period.key, begins=f"{period.first:%d/%m/%Y}"
         )
-    kept = closed(engine, period.key, Report)
-    return kept or count(engine, period, now=now, express=express, days=days)
+    stored = closed(engine, period.key, Report)
+    return stored or count(engine, period, now=now, express=express, days=days)
 
 
 def count(
@@ -58,7 +58,7 @@ def count(
     days: Workdays,
     newest_directory: bool = False,
 ) -> Report:
-    """Count the figures of a period as of its closing, or as of now if that is in the future.
+    """Compute the report of a period as of its closing time, or as of now if that is earlier.
 
     Args:
         engine: the database.
@@ -66,7 +66,7 @@ def count(
         now: the current time.
         express: the deadline for urgent deliveries.
         days: the working days.
-        newest_directory: use the current directory data, not those known at that instant.
+        newest_directory: use the current directory instead of the version known at that time.
     """
     as_of = min(now, period.closes_at(days))
     begin, end = period.begin, period.end
@@ -97,31 +97,31 @@ def count(
 def close(
     engine: sa.Engine, period: Period, *, now: datetime, express: timedelta, days: Workdays
 ) -> Report:
-    """Close a week or month: count and store its figures, and return them.
+    """Close a week or month by computing and storing its report, and return the report.
 
     Raises:
-        AxisError: ``report.period-open``: it is not due for closing yet.
-        DatabaseUnavailableError: nothing was stored, or the same figures as a retry would store.
+        AxisError: ``report.period-open``: the period is not due for closing yet.
+        DatabaseUnavailableError: the report may not have been stored; a retry stores the same data.
     """
     _refuse_open(period, now, days)
     return keep(engine, count(engine, period, now=now, express=express, days=days))
 
 
 def closed(engine: sa.Engine, period: str, kind: type[R]) -> R | None:
-    """Return the closed figures of a period in their latest revision, or None."""
+    """Return the latest revision of the closed report of a period, or None."""
     with transaction(engine) as connection:
-        kept = closed_report(connection, period)
-    return msgspec.json.decode(kept.content, type=ready(kind)) if kept else None
+        stored = closed_report(connection, period)
+    return msgspec.json.decode(stored.content, type=ready(kind)) if stored else None
 
 
 def keep(engine: sa.Engine, report: R) -> R:
-    """Store the first figures of a closed period; return those of the process that was first."""
+    """Store the first revision of a closed report, or return it if another process already has."""
     report.revision = 1
     with transaction(engine) as connection:
         is_first = add_closed(connection, _kept(report))
-    kept = report if is_first else closed(engine, report.period, type(report))
-    assert kept is not None  # noqa: S101  closed figures are never deleted
-    return kept
+    stored = report if is_first else closed(engine, report.period, type(report))
+    assert stored is not None  # noqa: S101  closed reports are never deleted
+    return stored
 
 
 def correct(
@@ -134,9 +134,9 @@ def correct(
     why: str,
     days: Workdays,
 ) -> Report:
-    """Recount a closed period as a new revision, with the current directory and working days.
+    """Recompute a closed report as a new revision, using the current directory and calendar.
 
-    Later deliveries and answers are not included, because the figures were correct without them.
+    Later deliveries and answers are not included, because the report was correct without them.
 
     Raises:
         AxisError: ``report.period-open``: the period is not closed.
@@ -145,12 +145,12 @@ def correct(
     report = count(engine, period, now=now, express=express, days=days, newest_directory=True)
     report.why = why
     with transaction(engine) as connection:
-        kept = closed_report(connection, period.key)
-        if kept is None:
+        stored = closed_report(connection, period.key)
+        if stored is None:
             raise AxisError(
                 "report.period-open", period=period.key, closes=_local(period.closes_at(days))
             )
-        report.revision = kept.revision + 1
+        report.revision = stored.revision + 1
         add_closed(connection, _kept(report, who=who))
     return report
 
@@ -158,7 +158,7 @@ def correct(
 def recount(
     engine: sa.Engine, period: Period, *, now: datetime, express: timedelta, days: Workdays
 ) -> tuple[Report, Report]:
-    """Return the closed figures of a period, and a preview of the corrected ones.
+    """Return the closed report of a period and a preview of its correction.
 
     Raises:
         AxisError: ``report.period-open``: the period is not closed.

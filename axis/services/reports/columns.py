@@ -11,7 +11,7 @@ from axis.errors import Lang
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Column:
-    """A column of figures."""
+    """A report column with its heading and description in Vietnamese and English."""
 
     key: str
     vi: str
@@ -20,24 +20,24 @@ class Column:
     about_en: str = ""
 
     def title(self, lang: Lang) -> str:
-        """Return the heading."""
+        """Return the column heading in the given language."""
         return self.vi if lang == "vi" else self.en
 
     def about(self, lang: Lang) -> str:
-        """Return the description."""
+        """Return the column description in the given language."""
         return self.about_vi if lang == "vi" else self.about_en
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Part:
-    """A group of columns."""
+    """A titled group of report columns."""
 
     vi: str
     en: str
     columns: tuple[Column, ...]
 
     def title(self, lang: Lang) -> str:
-        """Return the heading."""
+        """Return the heading of the column group in the given language."""
         return self.vi if lang == "vi" else self.en
 
 

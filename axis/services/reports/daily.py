@@ -1,7 +1,7 @@
-"""Count the daily report, as of 17:00: new, delivered, timely and open messages by type. Pure.
+"""Count new, delivered, on-time and open messages by type for the 17:00 daily report.
 
-Offices must not have a backlog, so every open message is reported with its cause and with who must
-act. Messages after 17:00 belong to the next day.
+Offices must not have a backlog, so every open message is reported with its cause and the party that
+must act. Messages after 17:00 belong to the next day.
 """
 
 from __future__ import annotations
@@ -31,11 +31,11 @@ NUMBERS: Final = (
 
 
 class Day(msgspec.Struct, kw_only=True):
-    """The figures of one office, level or province on a day."""
+    """The daily message counts of an office, a level or a province."""
 
-    sent: int = 0  #: deliveries of packages that it sent
-    refused: int = 0  #: packages in its name that the axis refused and that were not resent
-    arose: int = 0  #: deliveries to it that were routed on this day, until 17:00
+    sent: int = 0  #: deliveries of the packages that the office sent
+    refused: int = 0  #: the office's packages that were refused and not resent
+    arose: int = 0  #: deliveries routed to the office on this day, until 17:00
     delivered: int = 0  #: of these, confirmed
     ended: int = 0  #: of these, ended otherwise: recalled, refused, redirected …
     left: int = 0  #: of these, still in progress
@@ -43,33 +43,33 @@ class Day(msgspec.Struct, kw_only=True):
     due: int = 0  #: deliveries that were due on this day, by the rules of their type
     in_time: int = 0  #: of these, completed in time
     late: int = 0  #: of these, not completed in time
-    awaited: int = 0  #: of these, not completed before a deadline that is still to come
+    awaited: int = 0  #: of these, not completed but not yet due
     #: open, refused or late messages by cause
     why: dict[str, int] = msgspec.field(default_factory=dict)
-    #: the same, by who must act
+    #: open, refused or late messages by the party that must act
     owners: dict[str, int] = msgspec.field(default_factory=dict)
 
     def add(self, other: Day) -> None:
-        """Add the figures of another."""
+        """Add the counts of another daily tally to this tally."""
         for name in NUMBERS:
             setattr(self, name, getattr(self, name) + getattr(other, name))
-        for mine, more in ((self.why, other.why), (self.owners, other.owners)):
+        for counts, more in ((self.why, other.why), (self.owners, other.owners)):
             for name, number in more.items():
-                mine[name] = mine.get(name, 0) + number
+                counts[name] = counts.get(name, 0) + number
 
     def because(self, cause: str, owner: str, number: int = 1) -> None:
-        """Count open messages by cause and by who must act."""
+        """Count open messages under their cause and the party that must act."""
         self.why[cause] = self.why.get(cause, 0) + number
         self.owners[owner] = self.owners.get(owner, 0) + number
 
     @property
     def is_empty(self) -> bool:
-        """Whether all figures are zero."""
+        """Whether all counts of the day are zero."""
         return not any(getattr(self, name) for name in NUMBERS)
 
 
 class DayLine(msgspec.Struct, kw_only=True):
-    """The figures of an office on a day, for one message type."""
+    """The daily counts of one office for one message type."""
 
     place: Place
     type: str
@@ -77,7 +77,7 @@ class DayLine(msgspec.Struct, kw_only=True):
 
 
 class DayReport(msgspec.Struct, kw_only=True):
-    """The figures of a day; once closed, they do not change."""
+    """The daily report on all offices, which does not change once it is closed."""
 
     period: str
     as_of: datetime
@@ -91,7 +91,7 @@ class DayReport(msgspec.Struct, kw_only=True):
     why: str | None = None
 
 
-#: By office and type.
+#: Daily tallies by office id and message type.
 Days = dict[tuple[str, str], Day]
 
 
@@ -102,25 +102,26 @@ def count(
     day_close: Collection[str],
     as_of: datetime | None = None,
 ) -> Days:
-    """Return the figures of a day by office and type.
+    """Return the message counts of a day by office and message type.
 
     Args:
         lines: the deliveries of the day, and all that are still in progress.
-        day: in Vietnam.
+        day: the date in Vietnam.
         day_close: the types whose deliveries are due at 17:00 on the day they were sent.
-        as_of: the time of the figures; before 17:00 nothing of the day is late. None: later.
+        as_of: the time of the counts, or None for after 17:00. Before 17:00 no delivery of the day
+            is late.
     """
     period = period_of(Kind.DAILY, day)
     days: Days = {}
     for line in lines:
         tally = _day_of(days, line.office_id, line.type)
-        over = line.state in FINAL
+        is_final = line.state in FINAL
         if period.begin <= line.routed_at < period.end:
             done = line.state is State.CONFIRMED
             tally.arose += 1
             tally.delivered += done
-            tally.ended += over and not done
-            tally.left += not over
+            tally.ended += is_final and not done
+            tally.left += not is_final
             if line.type in day_close and line.state not in _WITHDRAWN:
                 tally.due += 1
                 tally.in_time += done
@@ -130,9 +131,9 @@ def count(
                     tally.late += not done
             if line.state is not State.REDIRECTED:
                 _day_of(days, line.sender_office, line.type).sent += 1
-        elif not over:
+        elif not is_final:
             tally.backlog += 1
-        if not over:
+        if not is_final:
             known = CAUSES.get(line.cause or "")
             owner = known.owner.value if known else "receiver"
             tally.because(line.cause or f"waits-{line.state.value}", owner)
@@ -140,7 +141,7 @@ def count(
 
 
 def add_due(days: Days, type_name: str, asked: Iterable[Assignment]) -> None:
-    """Add the requests that were due on this day, and whether they were answered in time."""
+    """Count the requests due on this day, and whether they were answered in time."""
     for request in asked:
         if request.due_at is None or request.state in _WITHDRAWN:
             continue
@@ -152,12 +153,15 @@ def add_due(days: Days, type_name: str, asked: Iterable[Assignment]) -> None:
         day.late += 1
         if (
             request.answered_at is None and request.state is State.CONFIRMED
-        ):  # else it is already counted as open
+        ):  # otherwise it is already counted as open
             day.because(UNANSWERED, "receiver")
 
 
 def add_refused(days: Days, refused: Iterable[Refused], offices: Mapping[str, str]) -> None:
-    """Add refused packages; ``offices`` maps codes to office ids, if known."""
+    """Add refused packages to the daily counts of their senders.
+
+    ``offices`` maps the known office codes to office ids.
+    """
     for refusal in refused:
         day = _day_of(days, offices.get(refusal.sender, refusal.sender), refusal.type)
         day.refused += refusal.packages

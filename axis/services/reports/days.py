@@ -1,4 +1,4 @@
-"""Get and close the figures of a day, as of 17:00."""
+"""Get and close daily reports, which end at 17:00."""
 
 from __future__ import annotations
 
@@ -22,7 +22,9 @@ from axis.store.types import load_types
 
 
 def take_day(engine: sa.Engine, period: Period, *, now: datetime) -> DayReport:
-    """Return the figures of a day: the closed ones, else counted as of 17:00 or, before that, now.
+    """Return the report of a day, computing it if the day is not closed yet.
+
+    A computed report is as of 17:00, or as of ``now`` if that is earlier.
 
     Raises:
         AxisError: ``report.period-in-future``: the day has not begun.
@@ -35,7 +37,7 @@ def take_day(engine: sa.Engine, period: Period, *, now: datetime) -> DayReport:
 
 
 def close_day(engine: sa.Engine, period: Period, *, now: datetime) -> DayReport:
-    """Close a day after 17:00: store its figures, and return them."""
+    """Close a day after 17:00 by storing its report, and return the report."""
     return keep(engine, _count(engine, period, now))
 
 
@@ -49,13 +51,13 @@ def _count(engine: sa.Engine, period: Period, now: datetime) -> DayReport:
     day_lines = [
         DayLine(place=place_of(directory, office_id, at=as_of), type=name, tally=day)
         for (office_id, name), day in days.items()
-        # Deliveries from before that ended earlier in the day give empty lines.
+        # Deliveries from earlier days that ended during this day produce empty lines.
         if not day.is_empty
     ]
     day_lines.sort(
         key=lambda line: (line.place.code, line.place.name, line.place.office_id, line.type)
     )
-    told = {line.type: types.ruling(line.type).name for line in day_lines}
+    type_names = {line.type: types.ruling(line.type).name for line in day_lines}
     return DayReport(
         period=period.key,
         as_of=as_of,
@@ -63,7 +65,7 @@ def _count(engine: sa.Engine, period: Period, now: datetime) -> DayReport:
         closed=now >= period.end,
         directory_version=directory.version,
         lines=day_lines,
-        types={name: (words.vi, words.en) for name, words in sorted(told.items())},
+        types={name: (words.vi, words.en) for name, words in sorted(type_names.items())},
     )
 
 
@@ -74,8 +76,8 @@ def _days(
     directory: Directory,
     as_of: datetime,
 ) -> Days:
-    papers = types.roles.papers
-    ruling = [types.ruling(name) for name in papers]
+    document_types = types.roles.papers
+    type_rules = [types.ruling(name) for name in document_types]
     until = min(period.end, as_of + timedelta(microseconds=1))
     # 1. New deliveries, and open ones from earlier days.
     days = count(
@@ -83,23 +85,23 @@ def _days(
             connection,
             since=period.begin,
             until=until,
-            kinds=papers,
+            kinds=document_types,
             with_backlog=True,
             as_of=as_of,
         ),
         day=period.first,
         day_close=[
-            rules.type for rules in ruling if rules.deadline and rules.deadline.by == "day-close"
+            rules.type for rules in type_rules if rules.deadline and rules.deadline.by == "day-close"
         ],
         as_of=as_of,
     )
     # 2. Requests whose deadline on this day has passed.
-    for rules in ruling:
+    for rules in type_rules:
         if rules.deadline is not None and rules.deadline.by == "due":
             due = due_between(connection, rules, since=period.begin, until=as_of, as_of=as_of)
             add_due(days, rules.type, due)
     # 3. Refused packages, which their sender must send again.
-    refused = refused_in(connection, papers, since=period.begin, until=until, as_of=as_of)
+    refused = refused_in(connection, document_types, since=period.begin, until=until, as_of=as_of)
     offices = {}
     for code in {refusal.sender for refusal in refused}:
         office = directory.find(code, as_of)

@@ -1,6 +1,7 @@
-"""Measure compliance with deadlines: sent by the next morning, received in time, done by DueDate.
+"""Measure how offices meet the deadlines for sending, receiving and completing documents.
 
-QĐ 28/2018/QĐ-TTg requires sending by the next morning; the sender sets DueDate.
+QĐ 28/2018/QĐ-TTg requires sending by the next morning. The sender sets DueDate, the deadline for
+completion.
 """
 
 from __future__ import annotations
@@ -27,11 +28,11 @@ COMPLETED: Final = "06"
 
 @dataclass(slots=True)
 class Kept:
-    """The figures of one office in a period."""
+    """The deadline compliance counts of one office in a period."""
 
-    sent: int = 0  #: deliveries that it sent
+    sent: int = 0  #: deliveries that the office sent
     sent_late: int = 0  #: of these, sent later than the morning after signing
-    came: int = 0  #: deliveries to it
+    came: int = 0  #: deliveries to the office
     in_time: int = 0
     late: int = 0
     open_late: int = 0  #: not confirmed, and late
@@ -42,7 +43,7 @@ class Kept:
 def deadlines_by_office(
     engine: sa.Engine, *, first: date, last: date, now: datetime, express: timedelta, days: Workdays
 ) -> list[tuple[str, str | None, Kept]]:
-    """Return code, name and figures of offices, those with the most late documents first.
+    """Return the code, name and deadline counts of each office, most late documents first.
 
     Args:
         engine: the database.
@@ -60,18 +61,18 @@ def deadlines_by_office(
     with transaction(engine) as connection:
         directory = load_directory(connection)
         deliveries = lines(connection, since=since, until=until, kinds=roles(connection).letters)
-        figures = measure(deliveries, now=now, express=express, days=days)
+        counts = measure(deliveries, now=now, express=express, days=days)
     offices: list[tuple[str, str | None, Kept]] = []
-    for office_id, kept in figures.items():
+    for office_id, compliance in counts.items():
         office = directory.office(office_id, now)
-        offices.append((office.code, office.name, kept) if office else (office_id, None, kept))
+        offices.append((office.code, office.name, compliance) if office else (office_id, None, compliance))
     return sorted(offices, key=lambda row: (-row[2].open_late - row[2].sent_late, row[0]))
 
 
 def measure(
     lines: Iterable[Line], *, now: datetime, express: timedelta, days: Workdays
 ) -> dict[str, Kept]:
-    """Return the figures by office id. Pure."""
+    """Return the deadline compliance counts of each office, by office id."""
     offices: dict[str, Kept] = {}
     today = now.astimezone(VIETNAM).date()
     for line in lines:

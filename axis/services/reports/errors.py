@@ -1,4 +1,4 @@
-"""Errors of reports."""
+"""Errors raised when reports are scheduled."""
 
 from __future__ import annotations
 
@@ -6,6 +6,6 @@ from axis.errors import AxisError
 
 
 class ScheduleWrongError(AxisError):
-    """An entry of the schedule in the settings cannot be followed."""
+    """An entry of the report schedule in the settings is invalid."""
 
     code = "report.schedule-wrong"

@@ -1,6 +1,6 @@
-"""Calculate each office's figures for a week or month from aggregated rows. Pure.
+"""Calculate each office's statistics for a week or month from aggregated rows.
 
-``columns.py`` explains each column, docs/operate/reports.md the rules of counting.
+``columns.py`` explains each column, and docs/operate/reports.md explains the counting rules.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from axis.trust.values import Weakness
 
 _DAY: Final = re.compile(r"(\d{4})/(\d{2})/(\d{2})")
 _ONE: Final = timedelta(days=1)
-#: Longer than any series of days off, and than any package waits for its result.
+#: Exceeds the longest run of days off, and the longest time that a package waits for its verdict.
 _LONGEST_REST: Final = timedelta(days=45)
 #: Final states of deliveries, and the columns that count them.
 _ENDED: Final = {
@@ -44,21 +44,21 @@ _SIGNED: Final = {
 
 
 class Line(msgspec.Struct, kw_only=True):
-    """An office and its figures."""
+    """The statistics of one office in a weekly or monthly report."""
 
     place: Place
     tally: Tally
 
 
 class Report(msgspec.Struct, kw_only=True):
-    """The figures of a period; once closed, they do not change."""
+    """A weekly or monthly report on all offices, which does not change once it is closed."""
 
     period: str
-    as_of: datetime  #: the figures include only what was known at this instant
+    as_of: datetime  #: the report includes only data known at this time
     made_at: datetime
     closed: bool  #: False: the period or its deadlines are not over yet
     directory_version: int
-    lines: list[Line]  #: offices with figures, in the order of their codes
+    lines: list[Line]  #: offices with activity, ordered by code
     revision: int = 0  #: 0: not closed; 1: first closing; from 2 on: corrections
     why: str | None = None  #: reason for the correction
 
@@ -87,7 +87,7 @@ def signed_on(text: str) -> date | None:
 
 
 def deadlines(period: Period, days: Workdays) -> list[tuple[datetime, datetime]]:
-    """Return, for each day of a period, its end and the deadline for its deliveries."""
+    """Return, for each day of a period, the end of the day and its delivery deadline."""
     limits, day = [], period.first
     while day <= period.last:
         begin = datetime(day.year, day.month, day.day, tzinfo=VIETNAM)
@@ -97,10 +97,10 @@ def deadlines(period: Period, days: Workdays) -> list[tuple[datetime, datetime]]
 
 
 def mornings(period: Period, days: Workdays) -> dict[str, datetime]:
-    """Return the possible signing dates of documents that were sent in time within a period.
+    """Return the sending deadline for each signing date that can be on time in a period.
 
-    Each date is in the format of DocumentId, with the deadline for sending. Documents with an
-    earlier date are late, those with a later date are not.
+    The keys are dates in the format of DocumentId. Documents with an earlier date are late, and
+    documents with a later date are not.
     """
     limits, day = {}, period.first - _LONGEST_REST
     while day <= period.last:
@@ -112,12 +112,12 @@ def mornings(period: Period, days: Workdays) -> dict[str, datetime]:
 def tally_up(
     rows: Rows, period: Period, *, as_of: datetime, lineage_of: Callable[[str], set[str]]
 ) -> dict[str, Tally]:
-    """Return the figures of each office, by office id.
+    """Return the report counts of each office, by office id.
 
     Args:
         rows: the rows of the period.
         period: the period.
-        as_of: the instant for which the figures are valid.
+        as_of: the time at which the counts are valid.
         lineage_of: returns the ids of an office and its successors.
     """
     offices: dict[str, Tally] = {}
@@ -171,9 +171,9 @@ def make_report(
         return lineages[office_id]
 
     tallies = tally_up(rows, period, as_of=as_of, lineage_of=lineage_of)
-    stands = min(period.end, as_of) - timedelta(microseconds=1)
+    last_moment = min(period.end, as_of) - timedelta(microseconds=1)
     lines = [
-        Line(place=place_of(directory, office_id, at=stands), tally=tally)
+        Line(place=place_of(directory, office_id, at=last_moment), tally=tally)
         for office_id, tally in tallies.items()
     ]
     lines.sort(key=lambda line: (line.place.code, line.place.name, line.place.office_id))

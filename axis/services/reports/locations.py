@@ -1,7 +1,7 @@
-"""Look up code, level and province of an office in a reporting period. Pure.
+"""Look up the code, level and province of an office in a reporting period.
 
-For an office that closed within the period, the last known data are used. So each office belongs to
-one level and one province, and its figures add up to theirs.
+For an office that closed within the period, the last known data is used. Each office therefore
+belongs to one level and one province, and office counts add up to their totals.
 """
 
 from __future__ import annotations
@@ -17,29 +17,29 @@ from axis.directory.records import Record, code_at, in_force, name_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import FOREVER, Level, ParentFact, StandingFact, State, micros, moment
 
-#: Most levels of parents; limits the search if the data contain a cycle, which should not happen.
+#: Maximum number of ancestors. It ends the search if the data unexpectedly contains a cycle.
 _HIGHEST: Final = 12
 
 S = TypeVar("S", StandingFact, ParentFact)
 
 
 class Place(msgspec.Struct, frozen=True, kw_only=True):
-    """An office as it was in a reporting period."""
+    """The code, name, level and province that an office had in a reporting period."""
 
     office_id: str
     code: str
     name: str
     level: str
-    province_id: str = ""  #: the province that it is or belongs to; empty: central or unknown
+    province_id: str = ""  #: id of the office's province; empty if central or unknown
     province: str = ""  #: code of the province
     province_name: str = ""
     above: tuple[str, ...] = ()  #: ids of its parents, the nearest first
     ended_on: date | None = None  #: closing date, if it closed by the end of the period
-    successors: tuple[str, ...] = msgspec.field(default=(), name="heirs")  #: their codes
+    successors: tuple[str, ...] = msgspec.field(default=(), name="heirs")  #: office codes
 
 
 def place_of(directory: Directory, office_id: str, *, at: datetime) -> Place:
-    """Return an office as it was at an instant, or last before it.
+    """Return the details of an office at a given time, or its last known details before then.
 
     For an unknown office, only the id is set.
     """
@@ -47,15 +47,15 @@ def place_of(directory: Directory, office_id: str, *, at: datetime) -> Place:
     record = directory.record(office_id)
     if record is None:
         return Place(office_id=office_id, code="", name=office_id, level="")
-    standing = _last(record.standings, t)
-    end = standing.end if standing and standing.end <= t else FOREVER
+    status = _last(record.standings, t)
+    end = status.end if status and status.end <= t else FOREVER
     then = min(t, end - 1)
     above = tuple(_above(directory, record, t))
     line = (
         record,
         *(parent for parent_id in above if (parent := directory.record(parent_id)) is not None),
     )
-    # Use the highest one, because a province's departments are on the provincial level too.
+    # Use the highest ancestor, because a province's departments are on the provincial level too.
     provinces = [ancestor for ancestor in line if _level(ancestor, t) == Level.PROVINCIAL]
     province = provinces[-1] if provinces else None
     successor_ids = {
@@ -112,17 +112,20 @@ def _above(directory: Directory, record: Record, t: int) -> Iterable[str]:
 
 
 def _level(record: Record, t: int) -> str:
-    standing = _last(record.standings, t)
-    return str(standing.level) if standing else ""
+    status = _last(record.standings, t)
+    return str(status.level) if status else ""
 
 
 def _while_it_stood(record: Record, t: int) -> int:
-    standing = _last(record.standings, t)
-    return min(t, standing.end - 1) if standing else t
+    status = _last(record.standings, t)
+    return min(t, status.end - 1) if status else t
 
 
 def _last(facts: Iterable[S], t: int) -> S | None:
-    """Return the fact in force, else the last one before; closed standings are ignored."""
+    """Return the directory fact in force at a time, or else the last earlier fact.
+
+    Status facts with the state "closed" are ignored.
+    """
     live: list[S] = [
         fact
         for fact in facts

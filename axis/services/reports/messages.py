@@ -1,4 +1,4 @@
-"""List the open messages of a type with their causes, and who has answered requests. Pure."""
+"""List open messages with their causes, and rank offices by their answers to requests."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _WAITS: Final = {
 
 
 def row_of_open(message: Open, *, lang: Lang, name_of: Callable[[str], str]) -> dict[str, object]:
-    """Return a list row for an open message: the cause, and who must act."""
+    """Return the table row of an open message, with its cause and the party that must act."""
     which = 1 if lang == "vi" else 0
     cause = CAUSES.get(message.cause or "")
     if message.state == "refused":
@@ -69,20 +69,21 @@ def standing(request: Assignment, *, now: datetime) -> Standing:
 def league(
     asked: Iterable[Assignment], *, now: datetime
 ) -> list[tuple[int | None, Assignment, Standing]]:
-    """Rank the offices that were asked: (rank or None, request, status), earliest answer first.
+    """Rank the offices that received a request, earliest answer first.
 
-    Offices without an answer come last: overdue ones, then the others, by code.
+    Each item is a tuple of rank (or None), request and status. Offices without an answer come last,
+    ordered by code, with overdue offices before the others.
     """
-    told = [(request, standing(request, now=now)) for request in asked]
-    done = sorted(
-        [pair for pair in told if pair[0].answered_at is not None],
+    statuses = [(request, standing(request, now=now)) for request in asked]
+    answered = sorted(
+        [pair for pair in statuses if pair[0].answered_at is not None],
         key=lambda pair: (pair[1] is Standing.LATE, pair[0].answered_at, pair[0].address),
     )
-    rest = sorted(
-        [pair for pair in told if pair[0].answered_at is None],
+    unanswered = sorted(
+        [pair for pair in statuses if pair[0].answered_at is None],
         key=lambda pair: (pair[1] is Standing.WAITS, pair[0].address),
     )
     return [
-        *((place, *pair) for place, pair in enumerate(done, 1)),
-        *((None, *pair) for pair in rest),
+        *((rank, *pair) for rank, pair in enumerate(answered, 1)),
+        *((None, *pair) for pair in unanswered),
     ]

@@ -1,4 +1,4 @@
-"""Write a report of a period as a PDF file. Pure, except for reading the fonts."""
+"""Render a report as a PDF file."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _TITLE_PT, _PART_PT, _TEXT_PT, _CELL_PT = 15, 11, 9, 7
 _LINE_MM: Final = 4.0
 #: Relative column widths; remarks about offices appear only in the other formats.
 _WIDTHS: Final = {
-    "code": 7,  # never broken, such as 000.00.00.H41
+    "code": 7,  # wide enough for a code such as 000.00.00.H41 on one line
     "name": 11,
     "level": 4,
     "province": 6,
@@ -30,10 +30,11 @@ _MOST_ROWS: Final = 1000
 
 
 def write_pdf(sheet: Sheet) -> bytes:
-    """Return the PDF: A4 landscape, with a chart and one table per group of columns.
+    """Render a report as an A4 landscape PDF with a chart and one table per column group.
 
     Raises:
-        AxisError: ``report.too-long-for-pdf``: it would have hundreds of pages and take minutes.
+        AxisError: ``report.too-long-for-pdf``: the PDF would have hundreds of pages and take
+            minutes to render.
     """
     from axis.formats.pdf import ReportPdf
 

@@ -1,6 +1,6 @@
-"""Reporting periods (days, weeks and months), and when their figures are closed. Pure.
+"""Define daily, weekly and monthly reporting periods and their closing times.
 
-A week is that of ISO 8601: Monday to Sunday. Days are Vietnam's (UTC+7).
+Weeks follow ISO 8601 and run from Monday to Sunday. Days are in Vietnam time (UTC+7).
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Final
 from axis.delivery.workdays import VIETNAM, Workdays
 from axis.errors import AxisError
 
-CLOSE: Final = time(17)  #: the time at which daily figures are closed
+CLOSE: Final = time(17)  #: the time at which daily reports are closed
 _DAY: Final = re.compile(r"\d{4}-\d{2}-\d{2}")
 _WEEK: Final = re.compile(r"\d{4}-W\d{2}")
 _MONTH: Final = re.compile(r"\d{4}-\d{2}")
@@ -24,7 +24,7 @@ _YEARS: Final = range(1990, 9990)
 
 
 class Kind(StrEnum):
-    """The kinds of periods."""
+    """The length of a reporting period: a day, a week or a month."""
 
     DAILY = "daily"
     WEEKLY = "weekly"
@@ -45,7 +45,7 @@ class Period:
 
     @property
     def key(self) -> str:
-        """The notation of the period: ``2026-11-20``, ``2026-W46``, ``2026-10``."""
+        """The period identifier, such as ``2026-11-20``, ``2026-W46`` or ``2026-10``."""
         if self.kind is Kind.WEEKLY:
             year, week, _ = self.first.isocalendar()
             return f"{year}-W{week:02}"
@@ -53,9 +53,9 @@ class Period:
 
     @property
     def begin(self) -> datetime:
-        """The first instant of the period; for a daily report, 17:00 of the previous day.
+        """The start time of the period, which is 17:00 of the previous day for a daily report.
 
-        So every message belongs to exactly one day: after 17:00, to the next one.
+        Every message thus belongs to exactly one day. Messages after 17:00 belong to the next day.
         """
         if self.kind is Kind.DAILY:
             return datetime.combine(self.first - _ONE, CLOSE, VIETNAM)
@@ -63,29 +63,29 @@ class Period:
 
     @property
     def end(self) -> datetime:
-        """The first instant of the next period; for a daily report, 17:00."""
+        """The start time of the next period, which is 17:00 for a daily report."""
         if self.kind is Kind.DAILY:
             return datetime.combine(self.last, CLOSE, VIETNAM)
         return datetime.combine(self.last + _ONE, time(), VIETNAM)
 
     def closes_at(self, days: Workdays) -> datetime:
-        """Return when the figures are closed: 17:00, or noon of the next working day.
+        """Return the closing time of the period: 17:00 for a day, else noon of the next workday.
 
         By then, every normal delivery of the week or month has been confirmed in time, or is late.
         """
         return self.end if self.kind is Kind.DAILY else days.next_morning(self.last)
 
     def next(self) -> Period:
-        """Return the period after it."""
+        """Return the following reporting period."""
         return period_of(self.kind, self.last + _ONE)
 
     def before(self) -> Period:
-        """Return the period before it."""
+        """Return the preceding reporting period."""
         return period_of(self.kind, self.first - _ONE)
 
 
 def period_of(kind: Kind, day: date) -> Period:
-    """Return the period that contains a day."""
+    """Return the reporting period of the given kind that contains a day."""
     if kind is Kind.DAILY:
         return Period(kind=kind, first=day, last=day)
     if kind is Kind.WEEKLY:
@@ -96,11 +96,11 @@ def period_of(kind: Kind, day: date) -> Period:
 
 
 def parse_period(kind: Kind, text: str) -> Period:
-    """Parse the notation of a period.
+    """Parse a reporting period such as ``2026-11-20``, ``2026-W46`` or ``2026-10``.
 
     Raises:
-        AxisError: ``report.period-unreadable``: it is not in the notation of this kind, or does not
-            exist.
+        AxisError: ``report.period-unreadable``: the text has the wrong format for this kind, or the
+            period does not exist.
     """
     try:
         if kind is Kind.DAILY:
@@ -123,7 +123,7 @@ def parse_period(kind: Kind, text: str) -> Period:
 
 
 def last_closed(kind: Kind, now: datetime, days: Workdays) -> Period:
-    """Return the last period whose figures can be closed at ``now``."""
+    """Return the latest reporting period that can be closed at ``now``."""
     period = period_of(kind, now.astimezone(VIETNAM).date())
     while period.closes_at(days) > now:
         period = period.before()

@@ -1,4 +1,4 @@
-"""Write a report as JSON Lines, CSV, HTML, XLSX or PDF. Pure: equal reports give equal bytes."""
+"""Render a report deterministically as JSON Lines, CSV, HTML, XLSX or PDF."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from axis.services.reports.sheets import Cell, Row, Sheet, shown
 
 
 class Form(StrEnum):
-    """A file format."""
+    """The file format of a report."""
 
     JSON = "json"
     CSV = "csv"
@@ -26,7 +26,7 @@ class Form(StrEnum):
 
 
 def write(sheet: Sheet, form: Form) -> bytes:
-    """Return a report in a file format.
+    """Render a report in the given file format.
 
     Raises:
         AxisError: ``report.too-long-for-pdf``: the report is too long for a PDF.
@@ -35,7 +35,7 @@ def write(sheet: Sheet, form: Form) -> bytes:
 
 
 def objects_of(sheet: Sheet) -> list[dict[str, Any]]:
-    """Return each row as an object with stable keys, without the total."""
+    """Return each report row, except the total, as a dictionary with stable keys."""
     return [{**sheet.facts, **row.values, **row.facts} for row in sheet.rows]
 
 
@@ -44,7 +44,10 @@ def _json(sheet: Sheet) -> bytes:
 
 
 def _csv(sheet: Sheet) -> bytes:
-    """Return CSV in UTF-8 with a byte order mark, which spreadsheets need for Vietnamese."""
+    """Render a report as UTF-8 CSV with a byte order mark.
+
+    Spreadsheet programs need the mark to read Vietnamese text correctly.
+    """
     text = io.StringIO(newline="")
     titles = [column.title(sheet.lang) for column in (*sheet.labels, *sheet.columns)]
     write_csv(text, [titles, *(_cells(sheet, row) for row in (*sheet.rows, sheet.total))])
@@ -52,7 +55,7 @@ def _csv(sheet: Sheet) -> bytes:
 
 
 def _xlsx(sheet: Sheet) -> bytes:
-    """Return a workbook with the figures, and with what each column means."""
+    """Render a report as an XLSX workbook with a data sheet and a sheet of column meanings."""
     file = io.BytesIO()
     vi = sheet.lang == "vi"
     with new_workbook(file) as book:
@@ -81,7 +84,7 @@ def _xlsx(sheet: Sheet) -> bytes:
 
 
 def _html(sheet: Sheet) -> bytes:
-    """Return an HTML page without scripts or external resources."""
+    """Render a report as an HTML page without scripts or external resources."""
     page: str = _template().render(
         sheet=sheet, shown=lambda column, value: shown(column, value, sheet.lang)
     )

@@ -1,4 +1,4 @@
-"""Determine which scheduled reports are due. Pure."""
+"""Determine which scheduled reports are due."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from axis.services.reports.periods import Kind, Period, last_closed, parse_perio
 from axis.services.reports.rendering import Form
 from axis.services.reports.scope import By
 
-#: Delay before figures are closed, so that all earlier events have been recorded.
+#: Delay before a report is closed, so that all earlier events have been recorded.
 SETTLE: Final = timedelta(minutes=1)
 _NAME: Final = re.compile(r"[a-z0-9][a-z0-9-]{0,47}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Entry:
-    """A valid entry of the schedule."""
+    """A validated entry of the report schedule."""
 
     name: str
     kind: Kind
@@ -38,7 +38,10 @@ class Entry:
     mail_to: tuple[str, ...]
 
     def due_at(self, period: Period, days: Workdays) -> datetime:
-        """Return when a period's file is due: after closing, and not before the configured time."""
+        """Return when the report file of a period is due.
+
+        That is after the period closes, and not before the configured time of day.
+        """
         closed = period.closes_at(days) + SETTLE
         if self.at is None:
             return closed
@@ -49,8 +52,8 @@ class Entry:
     def next_due(self, last: str | None, now: datetime, days: Workdays) -> Period | None:
         """Return the oldest period whose file is due and not written yet.
 
-        A new entry begins with the last period; after an outage, all missed periods are made up
-        for.
+        A new entry begins with the most recent period. After an outage, all missed periods are
+        returned in turn.
 
         Args:
             last: the last period whose file was written.
@@ -71,7 +74,7 @@ class Entry:
 
 
 def entry_of(said: ScheduledReport) -> Entry:
-    """Parse an entry of the settings.
+    """Parse and validate a scheduled report from the settings.
 
     Raises:
         ScheduleWrongError: the entry is invalid.

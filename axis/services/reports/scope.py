@@ -1,4 +1,4 @@
-"""Select the offices of a report, and group their figures."""
+"""Select the offices of a report, and group their statistics."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from axis.store.engine import transaction
 
 
 class By(StrEnum):
-    """How the figures of a report are grouped."""
+    """The attribute by which the rows of a report are grouped."""
 
     OFFICE = "office"
     LEVEL = "level"
@@ -28,11 +28,11 @@ class By(StrEnum):
 
 
 class HasPlace(Protocol):
-    """A line of a report with an office."""
+    """A report line that belongs to an office."""
 
     @property
     def place(self) -> Place:
-        """The office."""
+        """The office that the report line belongs to."""
 
 
 L = TypeVar("L", bound=HasPlace)
@@ -49,7 +49,7 @@ class Scope:
     place: Place | None = None  #: set if the scope is a single office
 
     def has(self, place: Place) -> bool:
-        """Return whether an office is included."""
+        """Return whether an office is included in the report scope."""
         if self.office_id:
             return place.office_id == self.office_id
         if self.province_id:
@@ -60,10 +60,10 @@ class Scope:
 def find_scope(
     engine: sa.Engine, *, at: datetime, office: str = "", province: str = "", level: str = ""
 ) -> Scope:
-    """Return the scope as :func:`scope_of` does, by the present directory.
+    """Return the report scope for an office, province or level, using the current directory.
 
     Raises:
-        AxisError: as :func:`scope_of`.
+        AxisError: see :func:`scope_of`.
         DatabaseUnavailableError: the database cannot be reached.
     """
     directory = None
@@ -81,13 +81,13 @@ def scope_of(
     province: str = "",
     level: str = "",
 ) -> Scope:
-    """Return the scope for an office, a province or a level. Pure.
+    """Return the report scope for an office, a province or a level.
 
     Args:
         directory: used to look up codes; not needed for a level.
-        at: the instant for which codes are looked up; former codes are accepted too.
+        at: the time at which codes are looked up; former codes are accepted too.
         office: code of one office.
-        province: code of a province: it and all below it.
+        province: code of a province, which selects the province and all its offices.
         level: one level.
 
     Raises:
@@ -127,7 +127,7 @@ def key_of(by: By) -> Callable[[Place], tuple[str, ...]]:
 
 
 def grouped(lines: Iterable[L], scope: Scope, by: By) -> list[tuple[Place, list[L]]]:
-    """Group the lines of a scope; each group has the ``Place`` of its first office."""
+    """Group the report lines in a scope, and pair each group with its first office."""
     key = key_of(by)
     groups: dict[tuple[str, ...], list[L]] = {}
     for line in lines:

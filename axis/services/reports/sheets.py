@@ -1,4 +1,4 @@
-"""Convert a report to tables that all file formats share. Pure."""
+"""Convert a report to tables that all file formats share."""
 
 from __future__ import annotations
 
@@ -58,16 +58,16 @@ _OWNERS: Final = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Row:
-    """A row, or the total."""
+    """A data row or the total row of a report table."""
 
     labels: dict[str, str]
     values: dict[str, Cell]
-    facts: dict[str, object] = field(default_factory=dict)  #: values for programs, instead of texts
+    facts: dict[str, object] = field(default_factory=dict)  #: machine-readable values
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Chart:
-    """Labelled numbers that are drawn as bars."""
+    """A bar chart in a report, with a title and labelled values."""
 
     title: str = ""
     bars: Sequence[tuple[str, int]] = ()
@@ -80,7 +80,7 @@ class Sheet:
     lang: Lang
     title: str
     under: list[str]  #: lines below the title: period, scope and date of the data
-    facts: dict[str, str | int | bool]  #: the same values for programs
+    facts: dict[str, str | int | bool]  #: the same values in machine-readable form
     as_of: datetime
     labels: Sequence[Column]
     parts: Sequence[Part]
@@ -91,7 +91,7 @@ class Sheet:
 
     @property
     def columns(self) -> list[Column]:
-        """All columns with figures."""
+        """All data columns of the report, without the label columns."""
         return [column for part in self.parts for column in part.columns]
 
 
@@ -119,7 +119,7 @@ def sheet_of(report: Report, period: Period, *, scope: Scope, by: By, lang: Lang
     )
     bars = [
         (column.title(lang), count)
-        for column in RECEIVING.columns[2:]  # without the sum, and what is a part of others
+        for column in RECEIVING.columns[2:]  # skip the total and its urgent subset
         if isinstance(count := total[column.key], int) and count
     ]
     title = "Lượt đến theo kết quả" if lang == "vi" else "Deliveries by their outcome"
@@ -160,7 +160,7 @@ def day_sheet_of(report: DayReport, period: Period, *, scope: Scope, by: By, lan
 
 
 def _without_awaited(part: Part) -> Part:
-    """Return the columns of a closed report, in which no deadline is still to come."""
+    """Return a column group without the "not due yet" column, for a closed report."""
     return replace(
         part, columns=tuple(column for column in part.columns if column.key != "awaited")
     )
@@ -202,7 +202,7 @@ def values_of(tally: Tally) -> dict[str, Cell]:
 
 
 def span(seconds: float | None, lang: Lang) -> str:
-    """Format a duration for people: ``2 giờ 05 phút``."""
+    """Format a duration for display, such as ``2 giờ 05 phút``."""
     if seconds is None:
         return "–"
     vi = lang == "vi"
@@ -218,7 +218,7 @@ def span(seconds: float | None, lang: Lang) -> str:
 
 
 def shown(column: Column, value: Cell, lang: Lang) -> str:
-    """Format a value for people: numbers with separators, durations in words."""
+    """Format a cell value for display, with thousands separators or as a duration."""
     if column.key in _TIMES:
         return span(value if isinstance(value, int | float) else None, lang)
     if isinstance(value, int):
@@ -227,13 +227,13 @@ def shown(column: Column, value: Cell, lang: Lang) -> str:
 
 
 def _heading(report: Report | DayReport, period: Period, scope: Scope, lang: Lang) -> list[str]:
-    """Return the lines below the title: the days, the scope, and how final the figures are."""
-    say = _sayer(lang)
+    """Return the subtitle lines of a report: its dates, its scope and whether it is final."""
+    translate = _sayer(lang)
     lines = [_days(period, lang)]
     if scope.place is not None:
         lines.append(f"{scope.place.code} {scope.place.name}".strip())
     elif scope.level:
-        lines.append(say(LEVELS[scope.level]))
+        lines.append(translate(LEVELS[scope.level]))
     as_of = f"{report.as_of.astimezone(VIETNAM):%H:%M %d/%m/%Y}"
     final = (
         f"Số liệu tính đến {as_of}, giờ Việt Nam.",
@@ -243,10 +243,10 @@ def _heading(report: Report | DayReport, period: Period, scope: Scope, lang: Lan
         f"Số liệu TẠM TÍNH đến {as_of}, giờ Việt Nam; kỳ báo cáo chưa chốt.",
         f"PROVISIONAL figures as of {as_of}, time of Vietnam; not closed yet.",
     )
-    lines.append(say(final if report.closed else provisional))
+    lines.append(translate(final if report.closed else provisional))
     if report.revision > 1:
         number, why = report.revision - 1, report.why
-        lines.append(say((f"Bản đính chính số {number}: {why}", f"Correction {number}: {why}")))
+        lines.append(translate((f"Bản đính chính số {number}: {why}", f"Correction {number}: {why}")))
     return lines
 
 
@@ -261,17 +261,17 @@ def _sheet(
     lang: Lang,
     parts: Sequence[Part],
 ) -> Sheet:
-    say = _sayer(lang)
+    translate = _sayer(lang)
     notes = []
     if not any(row.values.get(key) for row in rows for key in row.values):
         notes.append(
-            say(("Không có văn bản nào trong kỳ.", "There was no document in this period."))
+            translate(("Không có văn bản nào trong kỳ.", "There was no document in this period."))
         )
     first = (*LABELS[by.value], TYPE)[0].key
     as_of_utc = report.as_of.astimezone(UTC).isoformat(timespec="milliseconds")
     return Sheet(
         lang=lang,
-        title=f"{say(_NAMES[period.kind])} {_named(period)}",
+        title=f"{translate(_NAMES[period.kind])} {_named(period)}",
         under=_heading(report, period, scope, lang),
         facts={
             "period": period.key,
@@ -283,21 +283,21 @@ def _sheet(
         labels=LABELS[by.value],
         parts=parts,
         rows=rows,
-        total=Row(labels={first: say(_TOTAL)}, values=total),
+        total=Row(labels={first: translate(_TOTAL)}, values=total),
         notes=notes,
     )
 
 
 def _labels(place: Place, by: By, lang: Lang) -> dict[str, str]:
-    say = _sayer(lang)
+    translate = _sayer(lang)
     if by is By.TYPE:
         return {}
-    level = say(LEVELS.get(place.level, LEVELS[""]))
+    level = translate(LEVELS.get(place.level, LEVELS[""]))
     if by is By.LEVEL:
         return {"level": level}
     if by is By.PROVINCE:
         if not place.province_id:
-            return {"code": "", "name": say(_NO_PROVINCE)}
+            return {"code": "", "name": translate(_NO_PROVINCE)}
         return {"code": place.province, "name": place.province_name}
     return {
         "code": place.code,
@@ -336,22 +336,22 @@ def _remark(place: Place, lang: Lang) -> str:
 
 
 def cause_text(name: str, lang: Lang) -> str:
-    """Return why a message is not done: the cause of its delivery, or of its refusal."""
-    say = _sayer(lang)
+    """Return the text that explains why a message is still open or was refused."""
+    translate = _sayer(lang)
     known = CAUSES.get(name)
     if known:
         return known.of(lang)
     if name in _WAITS:
-        return say(_WAITS[name])
+        return translate(_WAITS[name])
     reason = Refusal(code=name, fault=Fault.INPUT).title(lang)
-    return say((f"trục từ chối: {reason}", f"the axis refused it: {reason}"))
+    return translate((f"trục từ chối: {reason}", f"the axis refused it: {reason}"))
 
 
 def _values_of_day(day: Day, lang: Lang) -> dict[str, Cell]:
-    say = _sayer(lang)
+    translate = _sayer(lang)
 
     def owner(name: str) -> str:
-        return say(_OWNERS.get(name, (name, name)))
+        return translate(_OWNERS.get(name, (name, name)))
 
     numbers: dict[str, Cell] = {name: getattr(day, name) for name in NUMBERS}
     return numbers | {

@@ -14,9 +14,10 @@ from axis.trust.registry import SystemPolicy
 def weak_signatures(
     engine: sa.Engine, *, since: datetime, until: datetime
 ) -> list[tuple[str, WeakCount | None, SystemPolicy | None]]:
-    """Return system, count and policy; first all counts, then systems that may sign weakly.
+    """Return each system's count of weakly signed packages, with its signature policy.
 
-    Systems without a policy of their own must sign strongly.
+    Systems with a count come first, followed by the other systems that may sign weakly. Systems
+    without a policy of their own must use strong signatures.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.

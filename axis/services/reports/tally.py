@@ -1,9 +1,9 @@
-"""The weekly or monthly figures of an office, which can be summed for levels and provinces. Pure.
+"""The weekly or monthly counts of an office, which can be summed by level or province.
 
-All values are as of the closing of the period. These rules hold for each tally and for sums:
-``documents`` equals the sum of the columns about sending, and also the sum of those about signing;
-``came`` and ``asked`` each equal the sum of their outcomes. Over all offices ``sends`` equals
-``came``.
+All values are as of the closing of the period. The following invariants hold for each tally and for
+sums. ``documents`` equals the sum of the columns about sending, and also the sum of the columns
+about signing. ``came`` and ``asked`` each equal the sum of their outcomes. Over all offices,
+``sends`` equals ``came``.
 """
 
 from __future__ import annotations
@@ -20,7 +20,10 @@ SHARES: Final[Mapping[str, float]] = {"p50": 0.5, "p90": 0.9, "p99": 0.99}
 
 
 class Tally(msgspec.Struct, kw_only=True):
-    """The figures of one or several offices; ``columns.py`` explains each of them."""
+    """The weekly or monthly report counts of one or more offices.
+
+    ``columns.py`` explains each field.
+    """
 
     documents: int = 0
     changes: int = 0
@@ -55,13 +58,13 @@ class Tally(msgspec.Struct, kw_only=True):
     times: dict[str, dict[int, int]] = msgspec.field(default_factory=dict)
 
     def add(self, other: Tally) -> None:
-        """Add the figures of another."""
+        """Add the counts of another tally to this tally."""
         for name in COUNTS:
             setattr(self, name, getattr(self, name) + getattr(other, name))
         for lane, buckets in other.times.items():
-            mine = self.times.setdefault(lane, {})
+            lane_times = self.times.setdefault(lane, {})
             for bucket, count in buckets.items():
-                mine[bucket] = mine.get(bucket, 0) + count
+                lane_times[bucket] = lane_times.get(bucket, 0) + count
 
     @classmethod
     def sum(cls, tallies: Iterable[Tally]) -> Self:

@@ -1,1 +1,4 @@
-"""Deletes old bodies by class and age; digests, ledger entries and receipts are kept for ever."""
+"""Delete old package bodies by retention class and age.
+
+Digests, ledger entries and receipts are kept forever.
+"""

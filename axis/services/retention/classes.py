@@ -1,4 +1,4 @@
-"""The retention classes of bodies, and how long each is kept after its deliveries ended. Pure."""
+"""Define how long each class of package body is kept after its deliveries have ended."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from axis.settings import RetentionSettings
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Retention:
-    """The retention time for one kind of package."""
+    """The retention period for one kind of package."""
 
     name: str
     kind: str | None
@@ -19,7 +19,7 @@ class Retention:
 
 
 def classes(settings: RetentionSettings, keeps: Mapping[str, str]) -> tuple[Retention, ...]:
-    """Return the retention times; they cover every package.
+    """Return the retention rules, which together cover every package.
 
     Args:
         settings: how long each class is kept.

@@ -1,4 +1,4 @@
-"""Legal holds: the bytes of a document are kept, whatever their age, until the hold is lifted."""
+"""Place and lift legal holds, which keep the body of a document regardless of its age."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from axis.store.retention import holds_on, lift_hold, set_hold
 def hold(
     engine: sa.Engine, sealer: Sealer, name: str, *, who: str, why: str, now: datetime
 ) -> list[UUID]:
-    """Set a legal hold on all packages with a name; return those that had none before.
+    """Place a legal hold on all packages that match a name; return the newly held ids.
 
     Args:
         name: a package id, a DocumentId, or a number/notation.
@@ -42,7 +42,7 @@ def hold(
 def lift(
     engine: sa.Engine, sealer: Sealer, name: str, *, who: str, why: str, now: datetime
 ) -> list[UUID]:
-    """Lift the legal holds on all packages with a name; return those that had one.
+    """Lift the legal holds on all packages that match a name; return the released ids.
 
     Raises:
         AxisError: ``document.unknown``: there is no such package.

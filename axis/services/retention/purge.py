@@ -1,8 +1,9 @@
-"""Deletes bodies whose retention time is over, in steps that each survive a crash.
+"""Delete package bodies whose retention period has ended, in crash-safe steps.
 
-First the purge is recorded, also in the ledger; from then on the body is not handed out. Then the
-file is deleted, and that is recorded. A crash between any two steps leaves a purge that is recorded
-and not completed; the next run completes it first. Digests, entries and receipts are kept.
+First the purge is recorded in the database and the ledger, after which the body is no longer
+served. Then the file is deleted, and the deletion is recorded. A crash between two steps leaves a
+recorded but incomplete purge, which the next run completes first. Digests, ledger entries and
+receipts are kept.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ CHUNK: Final = 200
 
 @dataclass(slots=True)
 class Purged:
-    """The result of a purge."""
+    """The numbers of bodies recorded, deleted and kept by a purge."""
 
     recorded: int = 0
     removed: int = 0  #: deleted files
@@ -49,7 +50,7 @@ class Purged:
 def count_expired(
     engine: sa.Engine, settings: RetentionSettings, *, now: datetime
 ) -> tuple[tuple[Retention, ...], int, int]:
-    """Return the retention times, and the number and total size of the bodies to purge by them.
+    """Return the retention rules and the number and total size of the expired bodies.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -79,25 +80,25 @@ def purge(
     wall: Callable[[], float] = time.time,
     progress: Callable[[Purged], None] = lambda _done: None,
 ) -> Purged:
-    """Complete an interrupted purge, then purge all bodies whose retention time is over.
+    """Complete any interrupted purge, then purge all bodies whose retention period has ended.
 
     ``progress`` is called after each chunk of at most ``CHUNK`` bodies.
 
     Raises:
         DatabaseUnavailableError: finished chunks are kept; call it again for the rest.
     """
-    done = Purged()
-    _remove(engine, bodies, done, now=now, wall=wall, progress=progress)
+    result = Purged()
+    _remove(engine, bodies, result, now=now, wall=wall, progress=progress)
     for retention in retentions:
         if retention.days:
-            while _record(engine, sealer, retention, done, now=now) == CHUNK:
-                progress(done)
-    _remove(engine, bodies, done, now=now, wall=wall, progress=progress)
-    return done
+            while _record(engine, sealer, retention, result, now=now) == CHUNK:
+                progress(result)
+    _remove(engine, bodies, result, now=now, wall=wall, progress=progress)
+    return result
 
 
 def _record(
-    engine: sa.Engine, sealer: Sealer, retention: Retention, done: Purged, *, now: datetime
+    engine: sa.Engine, sealer: Sealer, retention: Retention, result: Purged, *, now: datetime
 ) -> int:
     # 1. Record the purge. After a crash the files still exist, and the next run deletes them.
     with transaction(engine) as connection:
@@ -124,15 +125,15 @@ def _record(
                 for body in bodies
             ],
         )
-    done.recorded += len(bodies)
-    done.size_bytes += sum(body.size_bytes for body in bodies)
+    result.recorded += len(bodies)
+    result.size_bytes += sum(body.size_bytes for body in bodies)
     return len(bodies)
 
 
 def _remove(
     engine: sa.Engine,
     bodies: Bodies,
-    done: Purged,
+    result: Purged,
     *,
     now: datetime,
     wall: Callable[[], float],
@@ -145,18 +146,18 @@ def _remove(
         if not recorded:
             return
         last = recorded[-1][0]
-        gone = []
+        removed_ids = []
         for package_id, digest, needed in recorded:
             # 2. Delete the file. After a crash this is not recorded yet, and is repeated.
             if needed:
-                gone.append(package_id)  # another package has the same bytes, so they stay
-                done.kept += 1
+                removed_ids.append(package_id)  # another package has the same bytes, so they stay
+                result.kept += 1
             elif remove_unneeded(bodies, digest, wall):
-                gone.append(package_id)
-                done.removed += 1
+                removed_ids.append(package_id)
+                result.removed += 1
             else:
-                done.kept += 1
+                result.kept += 1
         # 3. Record that the files are deleted.
         with transaction(engine) as connection:
-            mark_removed(connection, gone, at=now)
-        progress(done)
+            mark_removed(connection, removed_ids, at=now)
+        progress(result)

@@ -1,4 +1,4 @@
-"""Build the search index asynchronously; the clock process runs this regularly.
+"""Build the search index in a background job of the scheduler.
 
 A new document can be found by its number immediately, and by its words some seconds later.
 """
@@ -25,12 +25,12 @@ from axis.store.search import (
 LOT: Final = 1000
 #: A relay's transaction may commit packages that are this old.
 OVERLAP: Final = timedelta(minutes=10)
-#: Most offices per document in the index; a document to more offices is found by its words only.
+#: Maximum offices indexed per document. Beyond this limit, a document is found by its words only.
 MOST_OFFICES: Final = 20_000
 
 
 def has_new_documents(engine: sa.Engine, *, since: datetime) -> bool:
-    """Return whether a package that was judged since a time is not indexed yet.
+    """Return whether any package validated since a given time is not indexed yet.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -40,14 +40,14 @@ def has_new_documents(engine: sa.Engine, *, since: datetime) -> bool:
 
 
 class Filler:
-    """Indexes new packages, and remembers how far it got."""
+    """A job that adds new packages to the search index and tracks its progress."""
 
     def __init__(self, engine: sa.Engine) -> None:
         self._engine = engine
         self._looked: datetime | None = None
 
     def round(self, now: datetime, *, most: int = 20) -> int:
-        """Index new packages, at most ``most`` lots; return the number of packages.
+        """Index up to ``most`` batches of new packages, and return the number of packages.
 
         Raises:
             DatabaseUnavailableError: the rest is indexed in the next round.
@@ -63,7 +63,7 @@ class Filler:
     def _index_lot(self, now: datetime) -> tuple[int, bool]:
         with transaction(self._engine) as connection:
             newest = newest_indexed(connection)
-            known = [instant for instant in (newest, self._looked) if instant is not None]
+            known = [timestamp for timestamp in (newest, self._looked) if timestamp is not None]
             since = max(known) - OVERLAP if known else None
             rows = packages_not_indexed(connection, since=since, limit=LOT)
             more = len(rows) == LOT

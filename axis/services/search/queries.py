@@ -34,7 +34,7 @@ __all__ = [
     "offices_named",
 ]
 
-#: Most offices that a search filters by.
+#: Maximum number of offices that a search filters by.
 MOST_OFFICES: Final = 100
 _CANCELLED: Final = "57014"  # SQLSTATE query_canceled: the statement timed out
 
@@ -65,7 +65,7 @@ class Found:
 
     @property
     def only(self) -> UUID | None:
-        """The document that matches exactly, if there is only one; else None."""
+        """The package id of the exact match, or None unless exactly one document matches."""
         documents = {listed.package.document_id or str(listed.package.id) for listed in self.named}
         return self.named[-1].package.id if len(documents) == 1 else None
 
@@ -78,13 +78,13 @@ def find(
     limit: int = 20,
     also_words: bool = False,
 ) -> Found:
-    """Return a page of documents.
+    """Search for documents and return one page of results.
 
     Args:
         engine: the database.
         wanted: the query.
         after: the cursor from the previous page.
-        limit: most results by words; exact matches are added to them.
+        limit: maximum number of results matched by words; exact matches are added to them.
         also_words: search by words too, even if a number matches exactly.
 
     Raises:
@@ -122,13 +122,18 @@ def find(
 
 
 def offices_like(names: NameIndex, text: str, at: datetime) -> tuple[str, ...]:
-    """Return the offices that match a name without diacritics, or a current or former code."""
+    """Return the ids of the offices that match a name or a current or former code.
+
+    Names are compared without diacritics.
+    """
     offices = names.search(text, at, limit=MOST_OFFICES, closed=True)
     return tuple(office.office_id for office in offices)
 
 
 def offices_named(engine: sa.Engine, text: str, at: datetime) -> tuple[str, ...]:
-    """Return the same as :func:`offices_like`, from the directory in the database.
+    """Load the directory and return the ids of the offices that match a name or code.
+
+    Matching works as in :func:`offices_like`.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.

@@ -1,1 +1,1 @@
-"""The eOffice systems: registration, credentials, webhooks, enrollment and reachability."""
+"""Manage eOffice systems and their credentials, webhooks, enrollment and reachability."""

@@ -1,6 +1,7 @@
-"""Records when systems called last, and through which API, so that silent systems are noticed.
+"""Record the time and API of each system's last request, to detect silent systems.
 
-APIs collect the calls of some seconds and record them together, so that a request writes nothing.
+The APIs buffer a few seconds of requests and record them together, so that a request itself writes
+nothing.
 """
 
 from __future__ import annotations
@@ -18,14 +19,14 @@ __all__ = ["DatabaseUnavailableError", "record_calls"]
 
 
 def record_calls(engine: sa.Engine, calls: Mapping[str, LastCall]) -> None:
-    """Record the last calls of systems; an older call never replaces a newer one.
+    """Record the last API request of each system, never replacing a newer record.
 
     Args:
         engine: the database.
-        calls: the id of each system, with its last call.
+        calls: the last request of each system, by system id.
 
     Raises:
-        DatabaseUnavailableError: whether they were recorded is unknown; repeating is idempotent.
+        DatabaseUnavailableError: the outcome is unknown; the call is safe to repeat.
     """
     with transaction(engine) as connection:
         note_calls(connection, calls)

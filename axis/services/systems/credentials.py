@@ -1,6 +1,6 @@
-"""Issue, list and revoke what systems authenticate with: tokens, shared secrets, certificates.
+"""Issue, list and revoke the tokens, shared secrets and client certificates of systems.
 
-``days`` is how long a credential is valid. With ``rotate``, the earlier ones of the system end
+``days`` is how long a credential is valid. With ``rotate``, the system's earlier credentials expire
 after ``[access] overlap_days``. APIs refuse a revoked credential within a second.
 """
 
@@ -33,7 +33,7 @@ STALE_MOST_S: Final = 30.0
 
 
 class SystemCredentials(NamedTuple):
-    """The credentials and the states of all systems, as they were in the database at a time."""
+    """A snapshot of the credentials and states of all systems."""
 
     versions: tuple[int, int, int]
     credentials: Credentials
@@ -78,18 +78,18 @@ def issue_token(
     by: str,
     now: datetime,
 ) -> tuple[Token, str]:
-    """Return a new bearer token with its text, which is stored nowhere.
+    """Issue a bearer token and return it with its secret text, which is not stored.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
     """
-    minted, lasts = mint(), timedelta(days=days or settings.access.token_days)
+    minted, lifetime = mint(), timedelta(days=days or settings.access.token_days)
     token = Token(
         id=minted.id,
         system_id=system_id,
         digest=minted.digest,
         scopes=scopes,
-        term=Term(created_at=now, expires_at=now + lasts),
+        term=Term(created_at=now, expires_at=now + lifetime),
         note=note,
         created_by=by,
     )
@@ -103,15 +103,16 @@ def issue_token(
 
 
 def list_tokens(engine: sa.Engine, system_id: str | None) -> list[Token]:
-    """Return the tokens of one system or of all, ended ones too, the oldest first."""
+    """Return the tokens of one or all systems, oldest first, including expired and revoked."""
     with transaction(engine) as connection:
         return access.list_tokens(connection, system_id=system_id)
 
 
 def revoke_token(engine: sa.Engine, token_id: str, now: datetime) -> bool:
-    """End a token now; return False if it had ended before.
+    """Revoke a token immediately; return False if it was already revoked or expired.
 
-    If an agent has just renewed it, the new one ends too: whoever has one of them has both.
+    If an agent has just renewed the token, the new token is revoked too, because anyone who holds
+    one of them holds both.
 
     Raises:
         AxisError: ``access.unknown``: there is no such token.
@@ -136,11 +137,11 @@ def add_secret(
     by: str,
     now: datetime,
 ) -> SharedSecret:
-    """Store, encrypted, a secret with which a system signs its requests.
+    """Encrypt and store a shared secret with which a system signs its requests.
 
     Raises:
         AxisError: ``access.secret-weak``: the secret is too short.
-        AxisError: the key that encrypts it cannot be used.
+        AxisError: the encryption key cannot be used.
         AxisError: ``system.unknown``: there is no such system.
     """
     demand_strong(secret)
@@ -163,13 +164,13 @@ def add_secret(
 
 
 def list_secrets(engine: sa.Engine, system_id: str | None) -> list[SharedSecret]:
-    """Return the shared secrets of one system or of all, ended ones too, the oldest first."""
+    """Return the shared secrets of one or all systems, oldest first, including inactive ones."""
     with transaction(engine) as connection:
         return access.list_secrets(connection, system_id=system_id)
 
 
 def revoke_secret(engine: sa.Engine, secret_id: str, now: datetime) -> bool:
-    """End a shared secret now; return False if it had ended before.
+    """Revoke a shared secret immediately; return False if it was already revoked or expired.
 
     Raises:
         AxisError: ``access.unknown``: there is no such secret.
@@ -188,14 +189,13 @@ def bind_client_certificate(
     by: str,
     now: datetime,
 ) -> tuple[bytes, bool]:
-    """Let a system authenticate with the registered certificate whose SHA-256 starts so.
+    """Let a system authenticate with a registered certificate, given by a SHA-256 prefix.
 
-    Return the whole SHA-256, and False if the system could do so before.
+    Return the full SHA-256, and False if the certificate was already bound to the system.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
-        AxisError: ``certificate.not-found``: no certificate's SHA-256 starts so, or more than one
-            does.
+        AxisError: ``certificate.not-found``: the prefix matches no certificate, or several.
     """
     with transaction(engine) as connection:
         _demand_system(connection, system_id)
@@ -212,7 +212,7 @@ def bind_client_certificate(
 
 
 def list_client_certificates(engine: sa.Engine, system_id: str | None) -> list[ClientCertificate]:
-    """Return the certificates with which one system or any authenticates, ended ones too."""
+    """Return the client certificates of one or all systems, including inactive ones."""
     with transaction(engine) as connection:
         return access.list_client_certificates(connection, system_id=system_id)
 
@@ -222,11 +222,10 @@ def release_client_certificate(
 ) -> tuple[bytes, bool]:
     """Stop a system from authenticating with a certificate; offices may still sign with it.
 
-    Return the whole SHA-256, and False if the system could not do so anyway.
+    Return the full SHA-256, and False if the certificate was not bound to the system.
 
     Raises:
-        AxisError: ``certificate.not-found``: no certificate's SHA-256 starts so, or more than one
-            does.
+        AxisError: ``certificate.not-found``: the prefix matches no certificate, or several.
     """
     with transaction(engine) as connection:
         sha256 = find_certificate(connection, digest).sha256

@@ -1,4 +1,4 @@
-"""Who may send what to whom, and which systems may send weakly signed packages."""
+"""Check the sending policy between offices, and manage exceptions for weak signatures."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from axis.trust.registry import SignaturePolicy, SystemPolicy
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PolicyCheck:
-    """Whether an office may send a message to another."""
+    """The result of checking whether an office may send a message to another office."""
 
     decision: Decision
     sender: str  #: code, name and level
-    recipient: str  #: likewise, of the office that receives the message
+    recipient: str  #: code, name and level of the office that receives the message
 
 
 def check_policy(
@@ -36,10 +36,10 @@ def check_policy(
     *,
     at: datetime,
 ) -> PolicyCheck:
-    """Return whether the rules allow the office with one code to send to that with another.
+    """Check whether the policy rules allow one office to send a message type to another.
 
     Raises:
-        OfficeUnknownError: no office has a code at that time.
+        OfficeUnknownError: one of the codes belongs to no office at that time.
         AxisError: ``policy.syntax``: a rule is invalid.
         DatabaseUnavailableError: the database cannot be reached.
     """
@@ -65,7 +65,7 @@ def set_signature_policy(
     reason: str,
     now: datetime,
 ) -> None:
-    """Let a system send weakly signed packages until an instant, or end that.
+    """Allow a system to send weakly signed packages until a given time, or withdraw that.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
@@ -80,7 +80,7 @@ def set_signature_policy(
 
 
 def list_signature_policies(engine: sa.Engine) -> list[SystemPolicy]:
-    """Return the signature policies of all systems, expired ones too.
+    """Return the signature policies of all systems, including expired policies.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.

@@ -1,4 +1,4 @@
-"""Tells which offices can be reached now, by what their systems did last.
+"""Determine which offices are reachable, based on the last activity of their systems.
 
 The functions raise ``DatabaseUnavailableError`` if the database cannot be reached.
 """
@@ -22,18 +22,18 @@ from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.systems import count_offices, last_calls
 
-#: The time in which a connection check must be answered if the scheduler sends none.
+#: Timeout for answering a connection check when the scheduler sends no periodic checks.
 _PATIENCE: Final = timedelta(minutes=15)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Question:
-    """At what time and from what to tell which offices can be reached."""
+    """The time, settings and directory used to determine which offices are reachable."""
 
     clock: ClockSettings  #: the settings of the scheduler
     now: datetime
     directory: Directory | None = None  #: loaded if the caller has none
-    #: the time in which a connection check must be answered; default: until the next one
+    #: timeout for answering a connection check; by default the interval between checks
     patience: timedelta | None = None
 
 
@@ -42,17 +42,17 @@ class OfficeReach:
     """An active office, and whether documents can reach it now."""
 
     office: Office
-    province: Office | None  #: None: it belongs to no province
+    province: Office | None  #: None if the office belongs to no province
     system_id: str | None
     reach: Reach
-    heard_at: datetime | None  #: when its system was last heard
+    heard_at: datetime | None  #: the last contact from its system
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProvinceReach:
-    """How many active offices of a province can be reached now."""
+    """The numbers of a province's active offices by reachability."""
 
-    province: Office | None  #: None: the offices that belong to no province
+    province: Office | None  #: None for the offices that belong to no province
     offices: Mapping[Reach, int]
 
     @property
@@ -61,14 +61,14 @@ class ProvinceReach:
         return sum(self.offices.values())
 
 
-def count_reach(engine: sa.Engine, question: Question) -> list[ProvinceReach]:
-    """Count the offices of each province by whether they can be reached, in the order of codes."""
-    directory, found = _look(engine, question)
+def count_reach(engine: sa.Engine, query: Question) -> list[ProvinceReach]:
+    """Count the offices of each province by reachability, ordered by province code."""
+    directory, found = _look(engine, query)
     counts: dict[str, Counter[Reach]] = {}
-    for seen in found:
-        counts.setdefault(seen.province_id, Counter())[seen.reach] += 1
+    for entry in found:
+        counts.setdefault(entry.province_id, Counter())[entry.reach] += 1
     provinces = [
-        ProvinceReach(province=directory.office(province_id, question.now), offices=offices)
+        ProvinceReach(province=directory.office(province_id, query.now), offices=offices)
         for province_id, offices in counts.items()
     ]
     return sorted(provinces, key=lambda item: _place(item.province))
@@ -76,39 +76,41 @@ def count_reach(engine: sa.Engine, question: Question) -> list[ProvinceReach]:
 
 def list_reach(
     engine: sa.Engine,
-    question: Question,
+    query: Question,
     *,
     province: str | None = None,
     system_id: str | None = None,
     reach: Reach | None = None,
 ) -> list[OfficeReach]:
-    """Return active offices, the silent ones first, then by province and code.
+    """Return active offices with their reachability, silent ones first, then by location.
+
+    Offices with the same reachability are ordered by province and code.
 
     Args:
         engine: the database.
-        question: the time and the directory.
-        province: only the offices of the province that has this code, or has an office with it.
+        query: the time and the directory.
+        province: an office code; only the offices in the same province are returned.
         system_id: only the offices that this system acts for.
-        reach: only these.
+        reach: only the offices with this reachability.
 
     Raises:
         OfficeUnknownError: no office has the code of the province.
     """
-    directory, found = _look(engine, question)
-    now = question.now
+    directory, found = _look(engine, query)
+    now = query.now
     chosen = None if province is None else _province_with(directory, province, now)
     offices = [
         OfficeReach(
-            office=office_at(seen.record, micros(now)),
-            province=directory.office(seen.province_id, now),
-            system_id=seen.system_id,
-            reach=seen.reach,
-            heard_at=seen.heard_at,
+            office=office_at(entry.record, micros(now)),
+            province=directory.office(entry.province_id, now),
+            system_id=entry.system_id,
+            reach=entry.reach,
+            heard_at=entry.heard_at,
         )
-        for seen in found
-        if chosen in (None, seen.province_id)
-        and system_id in (None, seen.system_id)
-        and reach in (None, seen.reach)
+        for entry in found
+        if chosen in (None, entry.province_id)
+        and system_id in (None, entry.system_id)
+        and reach in (None, entry.reach)
     ]
     order = list(Reach)
     return sorted(
@@ -118,12 +120,12 @@ def list_reach(
 
 
 def reach_of_system(call: LastCall | None, clock: ClockSettings, *, now: datetime) -> Reach:
-    """Return whether a connected system can be reached now, by its last call."""
+    """Return the reachability of a connected system, based on its last request."""
     return reach_of(call, now=now, patience=_patience(clock))[0]
 
 
 class SilentSystem(NamedTuple):
-    """A system that is silent, and for how many offices it acts."""
+    """A system that has stopped responding, with the number of offices that it acts for."""
 
     system_id: str
     offices: int
@@ -133,7 +135,7 @@ class SilentSystem(NamedTuple):
 def silent_systems(
     connection: sa.Connection, clock: ClockSettings, *, now: datetime
 ) -> list[SilentSystem]:
-    """Return the connected systems that are silent and act for offices."""
+    """Return the connected systems that act for offices and have stopped responding."""
     since = {}
     for system_id, call in last_calls(connection).items():
         reach, heard_at = reach_of(call, now=now, patience=_patience(clock))
@@ -144,7 +146,7 @@ def silent_systems(
 
 
 def _patience(clock: ClockSettings) -> timedelta:
-    """Return the time in which a connection check must be answered: until the next one."""
+    """Return the timeout for answering a connection check, normally the check interval."""
     return timedelta(seconds=clock.check_every_s) if clock.check_every_s > 0 else _PATIENCE
 
 
@@ -156,12 +158,12 @@ class _Seen(NamedTuple):
     heard_at: datetime | None
 
 
-def _look(engine: sa.Engine, question: Question) -> tuple[Directory, Iterator[_Seen]]:
-    """Return the directory, and every active office with its province and its system's reach."""
-    now, patience = question.now, question.patience
-    patience = _patience(question.clock) if patience is None else patience
+def _look(engine: sa.Engine, query: Question) -> tuple[Directory, Iterator[_Seen]]:
+    """Return the directory and the province and reachability of every active office."""
+    now, patience = query.now, query.patience
+    patience = _patience(query.clock) if patience is None else patience
     with transaction(engine) as connection:
-        directory = question.directory or load_directory(connection)
+        directory = query.directory or load_directory(connection)
         calls = last_calls(connection)
     systems = {
         system_id: reach_of(calls.get(system_id), now=now, patience=patience)
@@ -176,8 +178,8 @@ def _offices(
 ) -> Iterator[_Seen]:
     province_of = _provinces(directory, t)
     for record in directory.records():
-        standing = standing_at(record, t)
-        if standing is None or standing.state != State.ACTIVE:
+        status = standing_at(record, t)
+        if status is None or status.state != State.ACTIVE:
             continue
         acting = in_force(record.actings, t)
         system_id = acting.system_id if acting else None
@@ -186,7 +188,7 @@ def _offices(
 
 
 def _provinces(directory: Directory, t: int) -> Callable[[str], str]:
-    """Return a function that finds the highest provincial office above an office, or itself."""
+    """Return a function that maps an office to its highest provincial ancestor or itself."""
     known: dict[str, str] = {}
 
     def province_of(office_id: str) -> str:
@@ -197,9 +199,9 @@ def _provinces(directory: Directory, t: int) -> Callable[[str], str]:
         record = directory.record(office_id)
         if record is None:
             return ""
-        parent, standing = in_force(record.parents, t), standing_at(record, t)
+        parent, status = in_force(record.parents, t), standing_at(record, t)
         above = province_of(parent.parent_id) if parent else ""
-        is_province = standing is not None and standing.level == Level.PROVINCIAL
+        is_province = status is not None and status.level == Level.PROVINCIAL
         known[office_id] = above or (office_id if is_province else "")
         return known[office_id]
 
@@ -207,11 +209,11 @@ def _provinces(directory: Directory, t: int) -> Callable[[str], str]:
 
 
 def _province_with(directory: Directory, code: str, now: datetime) -> str:
-    """Return the id of the province that has a code, or has an office with it."""
+    """Return the id of the province to which the office with the given code belongs."""
     office = directory.office_with(code, now)
     return _provinces(directory, micros(now))(office.office_id)
 
 
 def _place(province: Office | None) -> tuple[bool, str]:
-    """Return the place of a province in lists; offices without one come last."""
+    """Return the sort key of a province; offices without a province sort last."""
     return province is None, province.code if province else ""

@@ -1,7 +1,7 @@
-"""Systems: the eOffice installations that act for offices. List them, add and change them.
+"""List, add and change the eOffice systems that act for offices.
 
-A change is planned on the current directory and recorded in the same transaction, in the name of
-``by``. The functions return the plan and the version of the directory, which stays the same if
+A change is planned on the current directory and recorded in the same transaction, with ``by`` as
+its author. The functions return the plan and the version of the directory, which stays the same if
 there is nothing to change.
 """
 
@@ -31,23 +31,23 @@ from axis.store.webhooks import Webhook, list_webhooks
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SystemStatus:
-    """A system, and whether it works."""
+    """An eOffice system with its backlog, queue health, last request and tokens."""
 
     system: System
-    offices: int  #: that it acts for now
+    offices: int  #: number of offices that the system acts for now
     waiting: int  #: unconfirmed deliveries
-    oldest: datetime | None  #: when the oldest of them was routed
-    health: Health | None  #: of its queue; None: it takes notices
+    oldest: datetime | None  #: when the oldest unconfirmed delivery was routed
+    health: Health | None  #: health of the system's queue; None if it accepts notices
     called: LastCall | None
     webhook: Webhook | None
-    tokens: int  #: that are valid now
-    expires_at: datetime | None  #: when the last of them expires
+    tokens: int  #: number of tokens that are valid now
+    expires_at: datetime | None  #: when the last valid token expires
 
 
 def list_systems(
     engine: sa.Engine, now: datetime, *, directory: Directory | None = None
 ) -> list[SystemStatus]:
-    """Return all systems; the directory is loaded if the caller has none.
+    """Return the status of all systems, loading the directory if none is given.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -59,7 +59,7 @@ def list_systems(
 
 
 def known_id(engine: sa.Engine, written: str) -> str:
-    """Return the id of the system that is meant, which may be written in capitals.
+    """Return the id of a registered system, ignoring surrounding spaces and capital letters.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
@@ -101,7 +101,7 @@ def add_system(
     by: str,
     now: datetime,
 ) -> tuple[SystemPlan, int]:
-    """Add a system; adding the same again changes nothing.
+    """Add an eOffice system; adding an identical system again has no effect.
 
     Deliveries for a system that is not connected are held.
 
@@ -132,7 +132,7 @@ def set_system(
     by: str,
     now: datetime,
 ) -> tuple[SystemPlan, int]:
-    """Change what is recorded about a system; None leaves a value as it is.
+    """Update the attributes of a system; None leaves an attribute unchanged.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
@@ -164,10 +164,11 @@ def assign_offices(
     by: str,
     now: datetime,
 ) -> tuple[SystemPlan, int]:
-    """Let a system act for offices from ``start`` on; the system that did so before ends then.
+    """Assign offices to a system from ``start`` on, ending their previous assignments.
 
-    Without ``start``, an office that never had a system is assigned without a start date, and one
-    that has another system at ``now``. With ``below``, all offices under the named ones follow.
+    Without ``start``, an office that never had a system is assigned without a start date, and an
+    office that has another system is reassigned at ``now``. With ``below``, all offices under the
+    named offices are assigned too.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.

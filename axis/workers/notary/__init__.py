@@ -1,4 +1,4 @@
-"""The notary: the process that orders ledger entries and signs checkpoints.
+"""The notary process, which orders ledger entries and signs checkpoints.
 
 A database lock ensures that only one notary is active; others are on standby. Each takeover
 increments the epoch in ``ledger_notary``, and every write checks the epoch in the same transaction,

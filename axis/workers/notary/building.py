@@ -18,7 +18,7 @@ _CUT: Final = 65_536  #: entries after which tiles are written, even if more are
 
 
 class Builder:
-    """The Merkle tree of one log, as built so far, and the folder with its tiles.
+    """A builder that extends the Merkle tree of one log and writes its tiles to a folder.
 
     Args:
         engine: the database.
@@ -38,7 +38,7 @@ class Builder:
         return self._tree.root
 
     def restore(self, size: int, root: bytes | None) -> None:
-        """Restore the tree at ``size``: from the tiles if they give ``root``, else anew."""
+        """Restore the tree at ``size`` from the tiles, or rebuild it unless they match ``root``."""
         tree = self._tree_from_tiles(size, root)
         self._tree = GrowingTree() if tree is None else tree
         if tree is None:

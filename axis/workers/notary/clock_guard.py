@@ -1,4 +1,4 @@
-"""Detect clock jumps, which must affect neither signed times nor the change of the year's log."""
+"""Detect clock jumps, so that they affect neither signed times nor the yearly log rollover."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ TOLERANCE: Final = timedelta(seconds=60)
 
 
 class ClockGuard:
-    """Compares the clock with a monotonic timer and with the last signed time."""
+    """A guard that checks the clock against a monotonic timer and the last signed time."""
 
     def __init__(self, now: Callable[[], datetime], elapsed: Callable[[], float]) -> None:
-        """Start measuring now.
+        """Record the current clock and timer readings as the baseline.
 
         Args:
             now: the clock, aware UTC.
@@ -27,7 +27,7 @@ class ClockGuard:
         self._began = elapsed()
 
     def check(self, *, signed_at: datetime | None) -> datetime:
-        """Return the current time.
+        """Check that the clock has not jumped, and return the current time.
 
         Raises:
             AxisError: ``notary.clock-jumped``: clock and timer have diverged by more than a minute.

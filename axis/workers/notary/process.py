@@ -1,4 +1,4 @@
-"""The notary process: wait for the lock, then work until stopped."""
+"""Run the notary process, which acquires the lock and signs the ledger until stopped."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ from axis.workers.notary.term import NotaryTerm
 
 _LOG: Final = logging.getLogger(__name__)
 _STANDBY_S: Final = 1.0  #: seconds between a standby's attempts to get the lock
-#: The longest time (s) between rounds without new entries. There may be a new year, and where
-#: witnesses are asked, new cosignatures.
+#: Maximum seconds between rounds when there are no new entries. A round also picks up a new year
+#: and, if witnesses are configured, new cosignatures.
 _ROUND_S: Final = 10.0
 _COSIGNED_S: Final = 1.0
 
 
 def clock() -> datetime:
-    """Return the current time, aware UTC."""
+    """Return the current time as a timezone-aware UTC datetime."""
     return datetime.now(UTC)
 
 
@@ -63,8 +63,8 @@ def run(
         except AxisError as error:
             if error.fault is Fault.AXIS:
                 raise
-            # Work in progress was either committed or not; the next takeover continues from the
-            # database.
+            # Work in progress was committed either fully or not at all. The next takeover continues
+            # from the database.
             _LOG.warning("the notary is not active any more", extra={"code": error.code})
             stop.wait(_STANDBY_S)
 
@@ -76,7 +76,7 @@ def sequence_pending(
     now: Callable[[], datetime] = clock,
     elapsed: Callable[[], float] = time.monotonic,
 ) -> int:
-    """Add all pending entries to the log and sign, once; return how many were added.
+    """Add all pending entries to the log, sign one checkpoint, and return the number added.
 
     Raises:
         NotaryBusyError: a notary is running, and does this itself.

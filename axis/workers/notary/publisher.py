@@ -33,16 +33,16 @@ from axis.workers.notary.building import CHUNK, Builder
 
 
 class KnownCheckpoint(NamedTuple):
-    """A checkpoint that was signed before; later ones must not contradict it."""
+    """A previously signed checkpoint that later checkpoints must not contradict."""
 
     size: int
     root: bytes
     note: str
-    where: str  #: where it is stored
+    where: str  #: where the checkpoint is stored
 
 
 class Publisher(Builder):
-    """Builds, signs and publishes one log, within one epoch."""
+    """A publisher that builds and signs one log during one notary epoch."""
 
     def __init__(
         self,
@@ -86,7 +86,7 @@ class Publisher(Builder):
         # 2. Restore the tree at the last checkpoint, from the tiles or from the database.
         size = last.size if last else 0
         self.restore(size, last.root if last else None)
-        # 3. It must give every signed root.
+        # 3. The tree must reproduce every signed root.
         for checkpoint in checkpoints:
             if self._root_at(checkpoint.size) != checkpoint.root:
                 raise AxisError("notary.rewritten", size=checkpoint.size, where=checkpoint.where)
@@ -198,7 +198,7 @@ class Publisher(Builder):
         return checkpoints
 
     def _with_own_signature_only(self, note: str) -> str:
-        """Return a checkpoint's note with our signature only; published notes have others too."""
+        """Return a checkpoint note with all signatures removed except this notary's own."""
         whole, key = parse_note(note), self._signer.verifier
         signatures = [
             line for line in whole.signatures if (line.name, line.key_id) == (key.name, key.key_id)

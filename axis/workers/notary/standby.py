@@ -1,8 +1,8 @@
-"""Standby notary: publish the checkpoints and tiles of the active notary on this machine.
+"""Publish the active notary's checkpoints and tiles on a standby machine.
 
-So every machine with a notary has the tiles from which its gateway builds receipts. It also has the
-last checkpoint: after a takeover the new notary does not contradict it, even if the database was
-rolled back meanwhile. A standby signs nothing.
+Every machine with a notary thus has the tiles from which its gateway builds receipts. It also has
+the last checkpoint, so after a takeover the new notary does not contradict it, even if the database
+was rolled back meanwhile. A standby signs nothing.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from axis.workers.notary.building import Builder
 
 
 class Follower:
-    """Copies the newest log from the database to this machine's folder."""
+    """A standby notary that copies the newest log from the database to the local folder."""
 
     def __init__(self, engine: sa.Engine, settings: Settings) -> None:
         self._engine = engine
@@ -28,10 +28,10 @@ class Follower:
         self._builder: tuple[int, Builder] | None = None
 
     def round(self) -> int:
-        """Publish what was signed since the last round; return the number of new entries.
+        """Publish the entries signed since the last round, and return their number.
 
         Raises:
-            DatabaseUnavailableError: the next round makes up for it.
+            DatabaseUnavailableError: the next round catches up.
             AxisError: ``notary.rewritten``: the database does not give the signed root.
             AxisError: ``ledger.tile-conflict``: a different tile was published here before.
             AxisError: a checkpoint is not signed by our key.
@@ -49,15 +49,15 @@ class Follower:
         # 1. Skip what this folder already has: on a shared disk the active notary has written it.
         folder, verifier = folder_of(self._settings, log), signer_of(self._settings, log).verifier
         note = folder.read_checkpoint()
-        shown = verify_checkpoint(note, verifier).checkpoint if note is not None else None
-        before = shown.size if shown is not None else 0
+        published = verify_checkpoint(note, verifier).checkpoint if note is not None else None
+        before = published.size if published is not None else 0
         if before >= signed.size:
             return 0
         verify_checkpoint(signed.note, verifier)
         # 2. Write the tiles. After a crash here, the correct tiles are found and kept.
         if self._builder is None or self._builder[0] != log:
             builder = Builder(self._engine, log=log, folder=folder)
-            builder.restore(before, shown.root if shown is not None else None)
+            builder.restore(before, published.root if published is not None else None)
             self._builder = (log, builder)
         builder = self._builder[1]
         builder.grow(signed.size)

@@ -1,4 +1,4 @@
-"""The work of the active notary, from its takeover until another one takes over."""
+"""Perform the work of the active notary, from its takeover until the next takeover."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _LOG: Final = logging.getLogger(__name__)
 
 
 class NotaryTerm:
-    """The active notary: orders entries, signs checkpoints, and starts each year's log."""
+    """The active notary, which orders entries, signs checkpoints and starts each year's log."""
 
     def __init__(
         self,
@@ -36,12 +36,12 @@ class NotaryTerm:
         now: Callable[[], datetime],
         elapsed: Callable[[], float],
     ) -> None:
-        """Take over: from here on, the previous notary can no longer write."""
+        """Take over as the active notary, after which the previous notary can no longer write."""
         self._engine = engine
         self._settings = settings
         self._clock = ClockGuard(now, elapsed)
         self._publisher: tuple[int, Publisher] | None = None
-        self._log: int | None = None  #: the present year's, once it is open
+        self._log: int | None = None  #: the log of the current year, once it is open
         with transaction(engine) as connection:
             self.epoch = take_over(connection, holder, now())
         self._signs = has_key(settings)
@@ -49,7 +49,7 @@ class NotaryTerm:
             _LOG.warning("no signing key: entries get places, but nothing is signed")
 
     def round(self) -> int:
-        """Do all pending work, and return how many entries were added to the log.
+        """Order and sign all pending entries, and return how many were added to the log.
 
         Raises:
             AxisError: nothing more was signed; the code gives the reason.
@@ -91,7 +91,7 @@ class NotaryTerm:
     def _continuation(
         self, connection: sa.Connection, latest: int | None, now: datetime
     ) -> SealedEntry | None:
-        """Return the first entry of a new log, which refers to the end of the previous one."""
+        """Return the first entry of a new log, which refers to the end of the previous log."""
         last = last_checkpoint(connection, latest) if latest is not None else None
         if latest is None or last is None:
             return None

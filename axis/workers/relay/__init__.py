@@ -1,4 +1,4 @@
-"""The relay: validates packages in batches, records them, and hands them to their receivers.
+"""The relay worker, which validates packages in batches, records them and notifies receivers.
 
-Each batch is examined, recorded, published, acknowledged and answered, in this order.
+Each batch is inspected, recorded, published, acknowledged and answered, in this order.
 """

@@ -1,8 +1,8 @@
-"""A bounded queue between the examining and the recording half of a relay, which run concurrently.
+"""A bounded queue between the concurrent validation and recording stages of the relay.
 
 While one batch is recorded, published and acknowledged, which is mostly waiting for servers, the
-next one is examined. All batches that wait by then are recorded together. The queue holds nothing
-durable: after a crash, RabbitMQ redelivers whatever was not acknowledged.
+next batch is validated. All batches that are waiting by then are recorded together. The queue holds
+nothing durable. After a crash, RabbitMQ redelivers all unacknowledged messages.
 """
 
 from __future__ import annotations
@@ -16,37 +16,40 @@ from axis.workers.relay.batches import Examined
 
 
 class BatchQueue:
-    """The queue; producer and consumer run in the same event loop."""
+    """A bounded queue of validated batches that wait to be recorded.
+
+    The producer and the consumer run in the same event loop.
+    """
 
     def __init__(self, most: int) -> None:
-        """Hold at most ``most`` waiting packages, or one batch if it is larger."""
+        """Create a queue for at most ``most`` packages, or for one batch if that is larger."""
         self._most = most
         self._waiting: deque[Examined] = deque()
         self._is_busy = False
         self._is_over = False
         self._moved = asyncio.Condition()
 
-    async def put(self, examined: Examined) -> None:
-        """Add a batch; wait while the queue is full."""
+    async def put(self, validated: Examined) -> None:
+        """Add a batch to the queue, waiting while the queue is full."""
         async with self._moved:
-            await self._moved.wait_for(lambda: self._has_room(len(examined.batch)))
-            self._waiting.append(examined)
+            await self._moved.wait_for(lambda: self._has_room(len(validated.batch)))
+            self._waiting.append(validated)
             self._moved.notify_all()
 
     @property
     def is_idle(self) -> bool:
-        """Whether everything that was put has been recorded and acknowledged."""
+        """Whether all queued batches have been recorded and acknowledged."""
         return not self._waiting and not self._is_busy
 
     async def until_idle(self) -> None:
-        """Wait until everything that was put has been recorded and acknowledged."""
+        """Wait until all queued batches have been recorded and acknowledged."""
         async with self._moved:
             await self._moved.wait_for(lambda: self.is_idle)
 
     async def take(self) -> Examined | None:
-        """Return what waits, as one batch if possible; None once the queue has ended and is empty.
+        """Return the waiting batches, merged if possible, or None once closed and empty.
 
-        Calling it again marks the previous batch as finished.
+        The next call marks the previous batch as finished.
         """
         async with self._moved:
             self._is_busy = False
@@ -62,7 +65,7 @@ class BatchQueue:
             return first
 
     async def end(self) -> None:
-        """Declare that nothing more will be put."""
+        """Close the queue to signal that no more batches will be added."""
         async with self._moved:
             self._is_over = True
             self._moved.notify_all()
@@ -70,12 +73,14 @@ class BatchQueue:
     def _has_room(self, more: int) -> bool:
         return (
             not self._waiting
-            or sum(len(examined.batch) for examined in self._waiting) + more <= self._most
+            or sum(len(validated.batch) for validated in self._waiting) + more <= self._most
         )
 
 
 async def side_by_side(first: Coroutine[Any, Any, None], then: Coroutine[Any, Any, None]) -> None:
-    """Run both coroutines; after ``first`` ends, wait for ``then``. If ``then`` fails, cancel both.
+    """Run a producer and a consumer coroutine concurrently until the consumer ends.
+
+    When ``first`` ends, this waits for ``then``. If ``then`` fails, both are cancelled.
 
     Raises:
         Exception: what one of them raised.

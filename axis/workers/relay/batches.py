@@ -1,4 +1,4 @@
-"""The state of a batch between its examination and its acknowledgement, and its outcome."""
+"""Track the state and outcome of a batch from validation to acknowledgement."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from axis.services.packages.commit import Committed
 from axis.services.packages.validation import ValidatedPackage
 from axis.workers.relay.stages import Stages
 
-#: Deliveries that one transaction creates at most, unless a single package has more receivers. This
-#: keeps a transaction under a second, so the other lane soon gets interpreter, disk and channel.
+#: Maximum deliveries per transaction, unless a single package has more receivers. This keeps a
+#: transaction under a second, so the other lane soon gets the interpreter, disk and channel.
 DELIVERIES: Final = 2000
 
 
@@ -28,7 +28,7 @@ class SetAside:
 
 @dataclass(slots=True)
 class Outcome:
-    """The outcome of a batch."""
+    """The counts, retries, failures and timing of one batch processed by the relay."""
 
     accepted: int = 0
     refused: int = 0
@@ -42,7 +42,7 @@ class Outcome:
 
 @dataclass(slots=True, kw_only=True)
 class Examined:
-    """A batch that was examined, and is recorded only if it is small."""
+    """A batch of validated packages, which may already be recorded if it is small."""
 
     batch: list[Taken]
     judged: list[tuple[Taken, ValidatedPackage]]
@@ -50,7 +50,7 @@ class Examined:
     committed: Committed | None = None  #: None: nothing durable has been written
 
     def join(self, later: Examined) -> None:
-        """Merge a later batch into this one, to be recorded together."""
+        """Merge a later batch into this batch, so that both are recorded together."""
         self.batch += later.batch
         self.judged += later.judged
         self.outcome.again += later.outcome.again
@@ -60,24 +60,24 @@ class Examined:
 
     @property
     def is_one_part(self) -> bool:
-        """Whether its deliveries fit into one transaction."""
+        """Whether the deliveries of the batch fit into one transaction."""
         return sum(_deliveries(package) for _, package in self.judged) <= DELIVERIES
 
     def parts(self, most: int = DELIVERIES) -> Iterator[Examined]:
         """Split the batch into parts for one transaction each, in order of arrival.
 
         Args:
-            most: deliveries in one part; a single package with more receivers is not split.
+            most: maximum deliveries per part; a single package with more receivers is not split.
         """
-        judged = {taken.delivery_tag: package for taken, package in self.judged}
+        validated = {message.delivery_tag: package for message, package in self.judged}
         part: list[Taken] = []
         count = 0
-        for taken in self.batch:
-            more = _deliveries(judged.get(taken.delivery_tag))
+        for message in self.batch:
+            more = _deliveries(validated.get(message.delivery_tag))
             if part and count + more > most:
                 yield self._part(part)
                 part, count = [], 0
-            part.append(taken)
+            part.append(message)
             count += more
         if len(part) == len(self.batch):
             yield self
@@ -85,16 +85,16 @@ class Examined:
             yield self._part(part)
 
     def _part(self, batch: list[Taken]) -> Examined:
-        tags = {taken.delivery_tag for taken in batch}
+        tags = {message.delivery_tag for message in batch}
         whole = self.outcome
         outcome = Outcome(
-            again=[taken for taken in whole.again if taken.delivery_tag in tags],
+            again=[message for message in whole.again if message.delivery_tag in tags],
             aside=[package for package in whole.aside if package.taken.delivery_tag in tags],
-            parked=[taken for taken in whole.parked if taken.delivery_tag in tags],
+            parked=[message for message in whole.parked if message.delivery_tag in tags],
             began=whole.began,
             stages=whole.stages,
         )
-        whole.stages = Stages()  # the cost of examining all parts is reported once
+        whole.stages = Stages()  # the cost of validating all parts is reported once
         return Examined(
             batch=batch,
             judged=[pair for pair in self.judged if pair[0].delivery_tag in tags],

@@ -1,4 +1,4 @@
-"""Examines packages in parallel, in separate processes or, if none are configured, in this one.
+"""Inspect packages in parallel subprocesses, or in this process if none are configured.
 
 Urgent packages have one process and some threads reserved, so that they never wait behind a
 circular to every commune or many large documents.
@@ -25,14 +25,14 @@ R = TypeVar("R")
 
 
 class Examiners:
-    """A pool of examining processes, and the threads that feed them.
+    """A pool of processes that inspect packages, with the threads that feed them.
 
     Args:
-        processes: how many, in addition to the one for urgent packages. With 0, packages are
-            examined in this process, and a package that crashes its examiner crashes the relay.
+        processes: number of processes, in addition to one for urgent packages. With 0, packages are
+            inspected in this process, and a package that crashes the inspection crashes the relay.
         limits: size and shape limits of a package.
         second_opinion: verify each signature with two implementations.
-        budget: time and memory for examining one package; applies to separate processes only.
+        budget: time and memory for inspecting one package; applies to separate processes only.
     """
 
     def __init__(
@@ -55,7 +55,7 @@ class Examiners:
                 budget=budget,
                 kept=1,
             )
-            # One thread more than processes: it reads the next bodies while all processes work.
+            # One extra thread reads the next bodies while all processes are busy.
             self._threads = {
                 urgent: ThreadPoolExecutor(processes + 1, thread_name_prefix=name)
                 for urgent, name in ((False, "examine"), (True, "examine-urgent"))
@@ -75,7 +75,7 @@ class Examiners:
     def examine(
         self, bodies: Sequence[bytes], types: Types = EDXML_ONLY, *, urgent: bool = False
     ) -> list[Inspection | Refusal]:
-        """Return the content of each package, or the refusal if it cannot be read.
+        """Inspect packages and return the content of each, or its refusal if it is unreadable.
 
         Args:
             bodies: the packages.
@@ -90,7 +90,7 @@ class Examiners:
         return self._examine_here(bodies, types)
 
     def warm(self, types: Types) -> None:
-        """Start the processes, so that the first packages do not wait for them.
+        """Start the inspection processes, so that the first packages do not wait for them.
 
         Raises:
             AxisError: ``examine.unavailable``: a process cannot be started now (fault OUTAGE).
@@ -99,13 +99,13 @@ class Examiners:
             self._pool.warm(types)
 
     def each(self, work: Callable[[T], R], items: Sequence[T], *, urgent: bool = False) -> list[R]:
-        """Apply ``work`` to each item, in parallel threads; return the results in order."""
+        """Apply a function to each item in parallel threads, and return the results in order."""
         if not self._threads or len(items) == 1:
             return [work(item) for item in items]
         return list(self._threads[urgent].map(work, items))
 
     def close(self) -> None:
-        """Stop the processes and threads."""
+        """Stop the inspection processes and their threads."""
         if self._pool is not None:
             self._pool.close()
         for threads in self._threads.values():

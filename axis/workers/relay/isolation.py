@@ -1,4 +1,4 @@
-"""Examine packages in separate processes with limits on CPU time, memory and wall-clock time.
+"""Inspect packages in separate processes with limits on CPU time, memory and elapsed time.
 
 A package that crashes or hangs its process is refused (``examine.resource-limit``), and a new
 process is started; other packages are not affected. The limits are far above the observed cost of
@@ -36,21 +36,21 @@ _CONTEXT: Final = multiprocessing.get_context("forkserver")
 _PRELOAD: Final = ["axis.workers.relay.isolation"]
 _CHANGING_ENVIRONMENT: Final = threading.Lock()
 _START_S: Final = 60.0  #: seconds after which a process that is not ready has failed
-_AT_ONCE: Final = 64 * 1024  #: bytes that a pipe takes at once; more are sent by a thread
+_AT_ONCE: Final = 64 * 1024  #: bytes that fit in a pipe; larger payloads are sent by a thread
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Budget:
-    """The resource limits for examining one package, or a batch of small ones."""
+    """The resource limits for inspecting one package or a batch of small packages."""
 
     cpu_s: int = 2  #: CPU seconds, plus one for each 32 MiB
     wall_s: float = 20.0  #: wall-clock seconds from request to response
-    memory_bytes: int = 1024 * 1024 * 1024  #: address space of an examining process, in bytes
+    memory_bytes: int = 1024 * 1024 * 1024  #: address space of an inspection process
     packages: int = 20_000  #: packages after which a process is replaced
 
 
 class Pool:
-    """A fixed number of examining processes; :meth:`submit` may be called from many threads."""
+    """A thread-safe pool with a fixed number of processes that inspect packages."""
 
     def __init__(
         self,
@@ -61,7 +61,7 @@ class Pool:
         budget: Budget | None = None,
         kept: int = 0,
     ) -> None:
-        """Start without processes; each is started when it is first needed.
+        """Create an empty pool; each process is started when it is first needed.
 
         Args:
             workers: number of processes.
@@ -91,119 +91,122 @@ class Pool:
         self.close()
 
     def submit(self, body: bytes) -> Inspection | Refusal:
-        """Examine a package in a free process, for which this waits.
+        """Inspect a package in a pool process, waiting until a process is free.
 
         The result is that of :func:`axis.trust.inspection.inspect.inspect`.
 
         Raises:
             AxisError: ``examine.unavailable``: no process can be started now.
-            AxisError: with fault AXIS, if the examination itself is broken.
+            AxisError: with fault AXIS, if the inspection itself is broken.
         """
         return self.submit_many([body])[0]
 
     def submit_many(
         self, bodies: Sequence[bytes], types: Types = EDXML_ONLY, *, urgent: bool = False
     ) -> list[Inspection | Refusal]:
-        """Examine packages together in one process; return the results in order.
+        """Inspect several packages in one process, and return the results in order.
 
         A process keeps the message types that it started with; if they have changed, it is
         replaced.
 
-        A batch is much cheaper than single packages. If the process ends, each package is examined
-        again alone, and the one that ends its process again is refused.
+        A batch is much cheaper than single packages. If the process dies, each package is inspected
+        again on its own, and a package that kills its process again is refused.
 
         Raises:
             AxisError: ``examine.unavailable``: no process can be started now.
-            AxisError: with fault AXIS, if the examination itself is broken.
+            AxisError: with fault AXIS, if the inspection itself is broken.
         """
         if not bodies:
             return []
-        answers = self._examine(bodies, types, urgent)
-        if not isinstance(answers, _Ended):
-            return answers
+        results = self._examine(bodies, types, urgent)
+        if not isinstance(results, _Ended):
+            return results
         if len(bodies) > 1:
             return [self.submit_many([body], types, urgent=urgent)[0] for body in bodies]
-        if not answers.is_sure:
-            answers = self._examine(bodies, types, urgent, anew=True)
-        return [answers.refusal] if isinstance(answers, _Ended) else answers
+        if not results.is_sure:
+            results = self._examine(bodies, types, urgent, anew=True)
+        return [results.refusal] if isinstance(results, _Ended) else results
 
     def _examine(
         self, bodies: Sequence[bytes], types: Types, urgent: bool, *, anew: bool = False
     ) -> list[Inspection | Refusal] | _Ended:
-        """Examine packages in a free process; ``anew``: in a new one, as the free may be dead."""
-        examiner = self._idle.take(urgent=urgent)
+        """Inspect packages in a free process, or in a new process if ``anew`` is set.
+
+        A new process is needed when the free process may be dead.
+        """
+        inspector = self._idle.take(urgent=urgent)
         try:
-            if examiner is not None and (anew or examiner.types != types.digest):
-                self._drop(examiner)
-                examiner = None
-            if examiner is None:
-                examiner = self._start(types)
-            answer = examiner.examine(bodies)
+            if inspector is not None and (anew or inspector.types != types.digest):
+                self._drop(inspector)
+                inspector = None
+            if inspector is None:
+                inspector = self._start(types)
+            result = inspector.examine(bodies)
         except BaseException:
-            self._drop(examiner)
+            self._drop(inspector)
             self._idle.give(None, urgent=urgent)
             raise
-        if examiner.is_spent:
-            self._drop(examiner)
-            examiner = None
-        self._idle.give(examiner, urgent=urgent)
-        return answer
+        if inspector.is_spent:
+            self._drop(inspector)
+            inspector = None
+        self._idle.give(inspector, urgent=urgent)
+        return result
 
     def warm(self, types: Types = EDXML_ONLY) -> None:
-        """Start all processes that are free, so that no package waits for one.
+        """Start a process for every free slot, so that no package waits for a process to start.
 
         Raises:
-            AxisError: ``examine.unavailable``: one cannot be started now.
+            AxisError: ``examine.unavailable``: a process cannot be started now.
         """
         self._idle.fill(lambda: self._start(types))
 
     def pids(self) -> tuple[int, ...]:
-        """Return the processes that run now."""
+        """Return the ids of the running inspection processes."""
         with self._lock:
-            return tuple(sorted(examiner.pid for examiner in self._all))
+            return tuple(sorted(inspector.pid for inspector in self._all))
 
     def close(self) -> None:
-        """End all processes; pending calls of :meth:`submit` raise an error."""
+        """Stop all inspection processes; pending calls of :meth:`submit` raise an error."""
         with self._lock:
             self._closed = True
-            examiners = list(self._all)
-        for examiner in examiners:
-            self._drop(examiner)
+            inspectors = list(self._all)
+        for inspector in inspectors:
+            self._drop(inspector)
 
     def _start(self, types: Types) -> _Examiner:
         try:
-            examiner = _Examiner(self._limits, self._second_opinion, self._budget, types)
+            inspector = _Examiner(self._limits, self._second_opinion, self._budget, types)
         except (OSError, EOFError) as error:
             raise AxisError(
                 "examine.unavailable", reason=str(error) or type(error).__name__
             ) from error
         with self._lock:
-            self._all.add(examiner)
+            self._all.add(inspector)
         if self._closed:
-            self._drop(examiner)
+            self._drop(inspector)
             raise AxisError("examine.unavailable", reason="the pool is closed")
-        return examiner
+        return inspector
 
-    def _drop(self, examiner: _Examiner | None) -> None:
-        if examiner is not None:
+    def _drop(self, inspector: _Examiner | None) -> None:
+        if inspector is not None:
             with self._lock:
-                self._all.discard(examiner)
-            examiner.end()
+                self._all.discard(inspector)
+            inspector.end()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Ended:
-    """A process ended while it was working."""
+    """The result of an inspection whose process died or was killed."""
 
     refusal: Refusal
-    is_sure: bool  #: whether the packages did it; else somebody may have killed the process
+    is_sure: bool  #: False if the process may have been killed from outside
 
 
 def _start_server() -> None:
-    """Start the process that the others are forked from, unless it runs.
+    """Start the multiprocessing fork server unless it is already running.
 
-    Python would let it import from the working directory first, and so take any folder named
-    ``axis`` where somebody starts the axis for this package.
+    By default, Python would let the server import from the working directory first. It would then
+    mistake any folder named ``axis`` there for this package.
     """
     with _CHANGING_ENVIRONMENT:
         before = os.environ.get("PYTHONSAFEPATH")
@@ -218,14 +221,14 @@ def _start_server() -> None:
 
 
 class _Examiner:
-    """A process, and the pipe to it."""
+    """An inspection subprocess and the pipe connected to it."""
 
     def __init__(self, limits: Limits, second_opinion: bool, budget: Budget, types: Types) -> None:
         self._budget = budget
         self.types: Final = types.digest
         self._pipe, other = _CONTEXT.Pipe()
         with socket.socket(fileno=os.dup(self._pipe.fileno())) as end:
-            # It may not keep a thread waiting by not reading.
+            # A process that does not read must not block the sending thread forever.
             longest = struct.pack("ll", math.ceil(budget.wall_s), 0)
             end.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, longest)
         self._process: ForkServerProcess = _CONTEXT.Process(
@@ -246,7 +249,7 @@ class _Examiner:
         return self._left <= 0
 
     def examine(self, bodies: Sequence[bytes]) -> list[Inspection | Refusal] | _Ended:
-        """Return the results of all packages, or why the process ended."""
+        """Return the inspection results of all packages, or the reason why the process died."""
         self._left -= len(bodies)
         sender = None
         if sum(map(len, bodies)) > _AT_ONCE:
@@ -282,33 +285,33 @@ class _Examiner:
             exitcode = self._process.exitcode
             return self._ended(_cause(exitcode), is_sure=exitcode == -signal.SIGXCPU)
 
-    def _read(self, told: bytes, expected: int) -> list[Inspection | Refusal] | _Ended:
+    def _read(self, payload: bytes, expected: int) -> list[Inspection | Refusal] | _Ended:
         try:
-            heard = decode_answers(told)
+            decoded = decode_answers(payload)
         except ValueError:
             return self._ended("its examiner gave no answer")
-        if not heard:
+        if not decoded:
             return self._ended("out of memory")
-        if len(heard) != expected:
+        if len(decoded) != expected:
             return self._ended("its examiner gave no answer")
-        answers: list[Inspection | Refusal] = []
-        for answer in heard:
-            if isinstance(answer, AxisError):
-                if answer.fault is Fault.AXIS:
-                    raise answer
-                answers.append(answer.refusal)
+        results: list[Inspection | Refusal] = []
+        for result in decoded:
+            if isinstance(result, AxisError):
+                if result.fault is Fault.AXIS:
+                    raise result
+                results.append(result.refusal)
             else:
-                answers.append(answer)
-        return answers
+                results.append(result)
+        return results
 
     def _ended(self, reason: str, *, is_sure: bool = True) -> _Ended:
-        """Use the process no more, and return the refusal of what it was working on."""
+        """Retire the process, and return the refusal for the packages it was inspecting."""
         self._left = 0
         refusal = AxisError("examine.resource-limit", reason=reason).refusal
         return _Ended(refusal=refusal, is_sure=is_sure)
 
     def end(self) -> None:
-        """Kill the process without waiting for its work."""
+        """Kill the inspection process without waiting for its results."""
         self._pipe.close()
         if self._process.is_alive():
             self._process.kill()
@@ -326,7 +329,7 @@ def _cause(exitcode: int | None) -> str:
 def _serve(
     pipe: Connection, limits: Limits, second_opinion: bool, budget: Budget, types: Types
 ) -> None:
-    """Main loop of the process: examine packages from the pipe until it closes."""
+    """Inspect packages from a pipe until it closes; the main loop of an inspection process."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # only the parent process ends this one
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core dump would contain the package
     resource.setrlimit(resource.RLIMIT_AS, (budget.memory_bytes, budget.memory_bytes))
@@ -341,12 +344,12 @@ def _serve(
             return
         allowance.give(budget.cpu_s + sum(sizes) // (32 * 1024 * 1024))
         try:
-            answers = inspect_all(bodies, limits=limits, second_opinion=second_opinion, types=types)
+            results = inspect_all(bodies, limits=limits, second_opinion=second_opinion, types=types)
         except MemoryError:
             pipe.send_bytes(encode_answers([]))
             return
-        pipe.send_bytes(encode_answers(answers))
-        del answers, bodies
+        pipe.send_bytes(encode_answers(results))
+        del results, bodies
         garbage.collect(len(sizes), sum(sizes))
 
 
@@ -361,7 +364,7 @@ def _split(whole: bytes, sizes: Sequence[int]) -> Iterator[bytes]:
 
 
 class _Allowance:
-    """Manages the CPU time limit of this process.
+    """A manager of the CPU time limit of the current process.
 
     Setting the limit takes 0.1 ms or more, and it counts whole seconds. So it is raised only if the
     remainder is not sufficient for the next package.
@@ -371,7 +374,7 @@ class _Allowance:
         self._until = 0
 
     def give(self, seconds: int) -> None:
-        """Allow the next package this many CPU seconds, and up to two more."""
+        """Set the CPU limit so that the next package gets ``seconds``, plus at most two more."""
         spent = math.ceil(time.process_time())
         if not spent + seconds <= self._until <= spent + seconds + 1:
             self._until = spent + seconds + 1
@@ -380,9 +383,9 @@ class _Allowance:
 
 
 class _Garbage:
-    """Collects cyclic garbage between packages, instead of every few hundred objects.
+    """A trigger that runs garbage collection between packages instead of automatically.
 
-    Python would look through its objects twice for each package, which takes a tenth of the time.
+    Automatic collection would scan the objects twice per package, which takes a tenth of the time.
     """
 
     PACKAGES: Final = 100
@@ -390,11 +393,11 @@ class _Garbage:
 
     def __init__(self) -> None:
         gc.disable()
-        gc.freeze()  # what exists now stays
+        gc.freeze()  # exclude existing objects from collection
         self._packages = self._bytes = 0
 
     def collect(self, packages: int, size_bytes: int) -> None:
-        """Take note of what was examined, and collect if it may have left much."""
+        """Count inspected packages and bytes, and collect garbage when a threshold is reached."""
         self._packages += packages
         self._bytes += size_bytes
         if self._packages >= self.PACKAGES or self._bytes >= self.BYTES:

@@ -1,8 +1,8 @@
-"""Takes a batch from the intake queue to the receivers' queues, in steps that each survive a crash.
+"""Move a batch from the intake queue to the receivers' queues in crash-safe steps.
 
-After a crash between two steps RabbitMQ redelivers the notices that were not acknowledged, and each
-step is idempotent: ids are derived from the content, a verdict is recorded once, and receivers
-recognise a delivery by its id.
+After a crash between two steps, RabbitMQ redelivers the notices that were not acknowledged. Each
+step is idempotent, because ids are derived from the content, a verdict is recorded once, and
+receivers recognise a delivery by its id.
 """
 
 from __future__ import annotations
@@ -56,20 +56,20 @@ T = TypeVar("T")
 
 log = logging.getLogger(__name__)
 
-#: Packages that go to an examining process together: how many at most, and how many bytes.
+#: Maximum number of packages and of bytes that are sent to an inspection process together.
 GROUP = 25
 GROUP_BYTES = 1024 * 1024
 
 #: Notices that are encoded and published at once, before other tasks of the event loop run.
 NOTICES = 1000
 
-#: How long the relay waits between two tries while the database is away.
+#: Delay between retries while the database is unavailable.
 OUTAGE_PAUSE_S = 1.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Pipeline:
-    """The steps of the relay for one lane of the intake."""
+    """The validation, recording and publishing steps of the relay for one intake lane."""
 
     engine: sa.Engine
     bodies: Bodies
@@ -81,64 +81,65 @@ class Pipeline:
     publisher: Publisher
     have_queues: Callable[[frozenset[str]], Awaitable[None]]  #: declares missing system queues
     clock: Callable[[], datetime]
-    urgent: bool = False  #: the express lane: it never waits for the normal one
+    urgent: bool = False  #: True for the express lane, which never waits for the normal lane
     #: Deliveries whose notices RabbitMQ has confirmed; :meth:`flush` records them later.
     offered: list[UUID] = field(default_factory=list)
 
     async def examine(self, batch: Sequence[Taken], *, record: bool = False) -> Examined:
-        """Examine a batch; the one before it may be recorded meanwhile.
+        """Validate a batch, possibly while the previous batch is being recorded.
 
-        With ``record`` it is recorded at once, in the same thread: for a few packages, a second
-        thread costs more than it saves. If that fails, :meth:`finish` does it.
+        With ``record``, the batch is recorded at once in the same thread, because for a few
+        packages a second thread costs more than it saves. If that fails, :meth:`finish` records it.
 
         Raises:
-            DatabaseUnavailableError: the reference data cannot be read; the batch comes again.
-            BusUnavailableError: the channel is gone; the batch comes again.
+            DatabaseUnavailableError: the reference data cannot be read; the batch is redelivered.
+            BusUnavailableError: the channel is closed; the batch is redelivered.
         """
         outcome = Outcome(began=time.perf_counter())
 
         def work() -> Examined:
-            judged = self._judge_all(batch, outcome)
-            examined = Examined(batch=list(batch), judged=judged, outcome=outcome)
-            if record and judged and examined.is_one_part:
+            validated = self._judge_all(batch, outcome)
+            examined = Examined(batch=list(batch), judged=validated, outcome=outcome)
+            if record and validated and examined.is_one_part:
                 with suppress(Exception):
-                    examined.committed = self._record(judged, outcome)
+                    examined.committed = self._record(validated, outcome)
             return examined
 
-        # 1. Examine, in a thread, so that heartbeats go on. A crash leaves nothing behind.
+        # 1. Validate in a thread, so that heartbeats continue. A crash leaves nothing behind.
         return await asyncio.to_thread(work)
 
     async def finish(self, examined: Examined) -> Outcome:
-        """Record, answer, publish and acknowledge an examined batch; return its outcome.
+        """Record, answer, publish and acknowledge a validated batch, and return its outcome.
 
         Raises:
-            BusUnavailableError: the channel is gone; what was not acknowledged comes again.
+            BusUnavailableError: the channel is closed; unacknowledged notices are redelivered.
         """
-        outcome, judged = examined.outcome, examined.judged
+        outcome, validated = examined.outcome, examined.judged
         await self.have_queues(self.reference.queued_systems())
-        # 2. Record. From here the verdicts stand and accepted documents are ours: after a crash the
-        #    notices are redelivered, their verdicts are found, and the steps below are repeated.
-        committed = examined.committed or await self._commit(judged, outcome)
+        # 2. Record. The verdicts are now final, and the axis is responsible for the accepted
+        #    documents. After a crash the notices are redelivered, their verdicts are found, and the
+        #    steps below are repeated.
+        committed = examined.committed or await self._commit(validated, outcome)
         if outcome.aside:
             await _recorded(lambda: self._record_failures(outcome.aside))
         # 3. Answer the waiting APIs. If an answer is lost, they read the verdict from the database.
-        self._answer(committed, (package.notice for _, package in judged))
-        # 4. Publish to the receivers' queues and wait for the confirms. A notice that RabbitMQ does
-        #    not take is published later by the scheduler, from the database: one full queue delays
-        #    nobody else.
+        self._answer(committed, (package.notice for _, package in validated))
+        # 4. Publish to the receivers' queues and wait for the confirms. The scheduler later
+        #    republishes from the database any notice that RabbitMQ rejects, so one full queue
+        #    delays no other receiver.
         await self._publish(committed)
-        # 5. Acknowledge the intake notices. Those that could not be judged now are first put into a
-        #    delay queue, so that a crash between the two duplicates a notice and loses none.
+        # 5. Acknowledge the intake notices. Notices that could not be validated now first go to a
+        #    delay queue, so a crash between the two steps duplicates a notice but loses none.
         await self._put_off(outcome.again)
-        for taken in outcome.parked:
-            await self.consumer.park(taken)
+        for message in outcome.parked:
+            await self.consumer.park(message)
         await self.consumer.acknowledge(
-            [taken for taken in examined.batch if taken not in outcome.parked]
+            [message for message in examined.batch if message not in outcome.parked]
         )
         outcome.ended = time.perf_counter()
         outcome.accepted += sum(committed.verdicts.values())
         outcome.refused += len(committed.verdicts) - sum(committed.verdicts.values())
-        tell_figures(outcome, [package for _, package in judged])
+        tell_figures(outcome, [package for _, package in validated])
         return outcome
 
     def _judge_all(
@@ -146,38 +147,38 @@ class Pipeline:
     ) -> list[tuple[Taken, ValidatedPackage]]:
         with outcome.stages.stage("reference"):
             reference = self.reference.current()
-        noticed: list[tuple[Taken, IntakeNotice]] = []
-        for taken in batch:
+        parsed: list[tuple[Taken, IntakeNotice]] = []
+        for message in batch:
             try:
-                noticed.append((taken, _intake_notice(taken)))
+                parsed.append((message, _intake_notice(message)))
             except NoticeUnreadableError as error:
                 log.error("parked", extra={"code": error.code, "facts": dict(error.facts)})
-                outcome.parked.append(taken)
-        judged = []
+                outcome.parked.append(message)
+        validated = []
         groups = self.examiners.each(
             lambda group: self._judge_each(group, reference, outcome.stages),
-            list(_grouped(noticed)),
+            list(_grouped(parsed)),
             urgent=self.urgent,
         )
-        answers = [answer for group in groups for answer in group]
-        for (taken, notice), answer in zip(noticed, answers, strict=True):
-            if isinstance(answer, Exception):
-                self._sort_out(taken, notice, answer, outcome)
-            elif answer.refusal is not None and answer.refusal.fault is Fault.OUTAGE:
-                log.warning("cannot tell yet", extra={"code": answer.refusal.code})
-                outcome.again.append(taken)
-            elif answer.refusal is not None and answer.refusal.code == AxisError.code:
-                self._sort_out(taken, notice, AxisError(), outcome)
+        results = [result for group in groups for result in group]
+        for (message, notice), result in zip(parsed, results, strict=True):
+            if isinstance(result, Exception):
+                self._sort_out(message, notice, result, outcome)
+            elif result.refusal is not None and result.refusal.fault is Fault.OUTAGE:
+                log.warning("cannot tell yet", extra={"code": result.refusal.code})
+                outcome.again.append(message)
+            elif result.refusal is not None and result.refusal.code == AxisError.code:
+                self._sort_out(message, notice, AxisError(), outcome)
             else:
-                if answer.refusal is not None and answer.refusal.fault is Fault.AXIS:
-                    log.critical("a broken invariant", extra={"code": answer.refusal.code})
-                judged.append((taken, answer))
-        return judged
+                if result.refusal is not None and result.refusal.fault is Fault.AXIS:
+                    log.critical("a broken invariant", extra={"code": result.refusal.code})
+                validated.append((message, result))
+        return validated
 
     def _judge_each(
         self, group: Sequence[tuple[Taken, IntakeNotice]], reference: Reference, stages: Stages
     ) -> Sequence[ValidatedPackage | Exception]:
-        """Judge a group of packages; if an exception stops the group, judge each one alone."""
+        """Validate a group of packages, retrying them one by one if the group raises an error."""
         try:
             return self._judge_group([notice for _, notice in group], reference, stages)
         except Exception as error:
@@ -188,40 +189,40 @@ class Pipeline:
     def _judge_group(
         self, notices: Sequence[IntakeNotice], reference: Reference, stages: Stages
     ) -> list[ValidatedPackage | Exception]:
-        """Read, examine and judge a group; return for each its verdict or the error that hit it."""
+        """Read, inspect and validate a group of packages; return a verdict or error for each."""
         bodies: dict[int, bytes] = {}
-        answers: dict[int, ValidatedPackage | Exception] = {}
+        results: dict[int, ValidatedPackage | Exception] = {}
         with stages.stage("read"):
-            stored = [place for place, notice in enumerate(notices) if notice.stored]
-            digests = [bytes.fromhex(notices[place].digest) for place in stored]
-            for place, body in zip(stored, self.bodies.read_each(digests), strict=True):
+            stored = [index for index, notice in enumerate(notices) if notice.stored]
+            digests = [bytes.fromhex(notices[index].digest) for index in stored]
+            for index, body in zip(stored, self.bodies.read_each(digests), strict=True):
                 if isinstance(body, AxisError):
-                    answers[place] = body
+                    results[index] = body
                 else:
-                    bodies[place] = body
+                    bodies[index] = body
         try:
             with stages.stage("examine"):
                 inspections = self.examiners.examine(
                     list(bodies.values()), reference.types, urgent=self.urgent
                 )
-            examined = dict(zip(bodies, inspections, strict=True))
+            inspected = dict(zip(bodies, inspections, strict=True))
             now = self.clock()
-            asking = (
-                (notices[place].system_id, inspection) for place, inspection in examined.items()
+            requests = (
+                (notices[index].system_id, inspection) for index, inspection in inspected.items()
             )
-            brought = parts_for(self.engine, asking, now=now)
+            uploaded = parts_for(self.engine, requests, now=now)
         except AxisError as error:
             return [error for _ in notices]
         policy = self.guard.choose_policy(reference.blocked, is_upgraded=reference.is_upgraded)
         with stages.stage("judge"):
-            for place, notice in enumerate(notices):
-                if place not in answers:
-                    parts = brought.get(notice.system_id, NO_PARTS)
-                    judged = judge(
-                        notice, examined.get(place), reference, now=self.clock(), parts=parts
+            for index, notice in enumerate(notices):
+                if index not in results:
+                    parts = uploaded.get(notice.system_id, NO_PARTS)
+                    validated = judge(
+                        notice, inspected.get(index), reference, now=self.clock(), parts=parts
                     )
-                    answers[place] = self._screen(judged, bodies.get(place, b""), policy)
-        return [answers[place] for place in range(len(notices))]
+                    results[index] = self._screen(validated, bodies.get(index, b""), policy)
+        return [results[index] for index in range(len(notices))]
 
     def _screen(
         self, judged: ValidatedPackage, body: bytes, policy: QuarantinePolicy
@@ -258,10 +259,10 @@ class Pipeline:
     async def flush(self) -> None:
         """Record which deliveries were published to a queue and have not been fetched yet.
 
-        This is done late on purpose: most deliveries were fetched meanwhile and need no update.
+        This is deliberately delayed, because most deliveries are fetched soon and need no update.
 
         Raises:
-            DatabaseUnavailableError: the next call repeats it.
+            DatabaseUnavailableError: the next call retries.
         """
         while offered := tuple(self.offered[:NOTICES]):  # in chunks: row locks are short
             await asyncio.to_thread(self._mark, offered)
@@ -274,7 +275,7 @@ class Pipeline:
     async def _commit(
         self, judged: Sequence[tuple[Taken, ValidatedPackage]], outcome: Outcome
     ) -> Committed:
-        """Record a batch. If that fails, split it in halves until the failing package is alone."""
+        """Record a batch, bisecting it on failure until the failing package is isolated."""
         if not judged:
             return Committed(verdicts={}, deliveries=[])
 
@@ -282,8 +283,8 @@ class Pipeline:
             return await _recorded(lambda: self._record(judged, outcome))
         except Exception as error:
             if len(judged) == 1:
-                ((taken, package),) = judged
-                self._sort_out(taken, package.notice, error, outcome)
+                ((message, package),) = judged
+                self._sort_out(message, package.notice, error, outcome)
                 return Committed(verdicts={}, deliveries=[])
         half = len(judged) // 2
         first = await self._commit(judged[:half], outcome)
@@ -302,7 +303,7 @@ class Pipeline:
                 self.engine,
                 [package for _, package in judged],
                 redelivered={
-                    package.notice.package_id for taken, package in judged if taken.redelivered
+                    package.notice.package_id for message, package in judged if message.redelivered
                 },
                 sealer=self.sealer,
                 clock=self.clock,
@@ -327,13 +328,13 @@ class Pipeline:
             results = await self.publisher.publish_all(
                 (
                     "",
-                    later_queue(lane, (now - _intake_notice(taken).received_at).total_seconds()),
-                    taken.body,
+                    later_queue(lane, (now - _intake_notice(message).received_at).total_seconds()),
+                    message.body,
                 )
-                for taken in again
+                for message in again
             )
             again = [
-                taken for taken, error in zip(again, results, strict=True) if error is not None
+                message for message, error in zip(again, results, strict=True) if error is not None
             ]
             if again and self.publisher.is_closed:
                 raise BusUnavailableError(reason="the publishing channel is gone")
@@ -361,7 +362,7 @@ class Pipeline:
                     log.warning("a receiver was not told", extra={"facts": dict(error.facts)})
 
     def _answer(self, committed: Committed, notices: Iterable[IntakeNotice]) -> None:
-        answers = []
+        results = []
         for notice in notices:
             accepted = committed.verdicts.get(notice.package_id)
             if notice.reply_to is None or accepted is None:
@@ -372,12 +373,12 @@ class Pipeline:
             result = committed.results.get(notice.package_id)
             if result is not None:
                 verdict = replace(verdict, result=encode_result(result))
-            answers.append(("", notice.reply_to, encode_notice(verdict)))
-        self.publisher.tell_all(answers)
+            results.append(("", notice.reply_to, encode_notice(verdict)))
+        self.publisher.tell_all(results)
 
 
 async def _recorded(work: Callable[[], T]) -> T:
-    """Return the result of ``work``; repeat it while the database is unavailable.
+    """Run a function in a thread, retrying while the database is unavailable.
 
     The intake notices stay unacknowledged meanwhile, so nothing is lost however long it takes.
     """
@@ -397,16 +398,16 @@ def _intake_notice(taken: Taken) -> IntakeNotice:
 
 
 def _grouped(
-    noticed: Iterable[tuple[Taken, IntakeNotice]],
+    parsed: Iterable[tuple[Taken, IntakeNotice]],
 ) -> Iterator[list[tuple[Taken, IntakeNotice]]]:
-    """Yield groups that fit into memory, limited by number of packages and by bytes."""
+    """Yield groups of intake notices, limited by package count and total size."""
     group: list[tuple[Taken, IntakeNotice]] = []
     size = 0
-    for taken, notice in noticed:
+    for message, notice in parsed:
         if group and (len(group) == GROUP or size + notice.size_bytes > GROUP_BYTES):
             yield group
             group, size = [], 0
-        group.append((taken, notice))
+        group.append((message, notice))
         size += notice.size_bytes
     if group:
         yield group

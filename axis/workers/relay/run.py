@@ -1,4 +1,4 @@
-"""Runs a relay worker as a process of its own, with its own interpreter lock."""
+"""Run a relay worker in its own process, with its own interpreter lock."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ SWITCH_S: Final = 0.0005
 
 
 def open_worker(settings: Settings, *, told: Callable[[Outcome], None] | None = None) -> Worker:
-    """Return a worker for the installation that the settings describe.
+    """Create a relay worker for the installation that the settings describe.
 
     Raises:
         SchemaOutdatedError: the database schema is not that of this version.
@@ -57,11 +57,11 @@ def open_worker(settings: Settings, *, told: Callable[[Outcome], None] | None = 
 
 
 def _ignore(_outcome: Outcome) -> None:
-    """Do nothing; the default for ``told``."""
+    """Discard a batch outcome; the default callback of a relay worker."""
 
 
 def work(settings: Settings) -> None:
-    """Run one worker in this process until SIGTERM or SIGINT."""
+    """Run one relay worker in this process until SIGTERM or SIGINT."""
     sys.setswitchinterval(SWITCH_S)
     worker = open_worker(settings)
 

@@ -1,4 +1,4 @@
-"""Measures the processor time of a batch by stage, across threads."""
+"""Measure the CPU time of a batch by processing stage, across threads."""
 
 from __future__ import annotations
 
@@ -11,14 +11,17 @@ from dataclasses import dataclass, field
 
 @dataclass(slots=True)
 class Stages:
-    """Seconds of processor time by stage; waiting does not count."""
+    """The CPU seconds spent in each processing stage, excluding time spent waiting."""
 
     cpu_s: dict[str, float] = field(default_factory=dict)
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     @contextmanager
     def stage(self, name: str) -> Iterator[None]:
-        """Measure the block in its thread; do not nest stages."""
+        """Add the CPU time that the current thread spends in a block to a stage.
+
+        Stages must not be nested.
+        """
         began = time.thread_time()
         try:
             yield
@@ -26,7 +29,7 @@ class Stages:
             self.add({name: time.thread_time() - began})
 
     def add(self, cpu_s: Mapping[str, float]) -> None:
-        """Add times that were measured elsewhere."""
+        """Add CPU times by stage that were measured elsewhere."""
         with self._lock:
             for name, used in cpu_s.items():
                 self.cpu_s[name] = self.cpu_s.get(name, 0.0) + used

@@ -1,4 +1,4 @@
-"""Reports a finished batch to metrics, log and traces."""
+"""Report a finished batch to the metrics, the log and the traces."""
 
 from __future__ import annotations
 
@@ -46,10 +46,10 @@ def tell_figures(outcome: Outcome, judged: Sequence[ValidatedPackage]) -> None:
         )
 
 
-def _trace(outcome: Outcome, judged: Sequence[ValidatedPackage]) -> None:
+def _trace(outcome: Outcome, validated: Sequence[ValidatedPackage]) -> None:
     ended = datetime.now(UTC)
     began = ended - timedelta(seconds=outcome.ended - outcome.began)
-    for package in judged:
+    for package in validated:
         notice = package.notice
         envelope = package.inspection.envelope if package.inspection else None
         facts = {

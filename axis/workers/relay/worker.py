@@ -1,4 +1,4 @@
-"""A relay worker: connects to RabbitMQ, processes the intake queues, reconnects after an outage."""
+"""Consume the intake queues from RabbitMQ, and reconnect after an outage."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ FLUSH_INTERVAL_S = 2.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Worker:
-    """A worker with everything that outlives a connection to RabbitMQ."""
+    """A relay worker and the resources that outlive its connection to RabbitMQ."""
 
     settings: Settings
     engine: sa.Engine
@@ -50,7 +50,7 @@ class Worker:
     told: Callable[[Outcome], None]
 
     async def run(self, stop: asyncio.Event) -> None:
-        """Work until ``stop`` is set; wait during outages.
+        """Process the intake queues until ``stop`` is set, waiting during outages.
 
         Raises:
             AxisError: with fault AXIS or INPUT, for errors that waiting does not resolve.
@@ -83,17 +83,17 @@ class Worker:
             await have_queues(self.reference.queued_systems())
             # Each lane has its own task, so that urgent packages do not wait until a circular to
             # every commune has been recorded. If one fails, both end and the session starts again.
-            over = asyncio.Event()
-            told = asyncio.create_task(_pass_on(stop, over))
+            finished = asyncio.Event()
+            stop_forwarder = asyncio.create_task(_pass_on(stop, finished))
             lanes = [
-                asyncio.create_task(self._lane(lane, consuming, publisher, have_queues, over))
+                asyncio.create_task(self._lane(lane, consuming, publisher, have_queues, finished))
                 for lane in Lane
             ]
             try:
                 await asyncio.wait(lanes, return_when=asyncio.FIRST_COMPLETED)
             finally:
-                over.set()
-                told.cancel()
+                finished.set()
+                stop_forwarder.cancel()
                 results = await asyncio.gather(*lanes, return_exceptions=True)
             for result in results:
                 if isinstance(result, BaseException):
@@ -139,14 +139,14 @@ class Worker:
         await consumer.start()
         with closing(checker):
             async with _flushing(pipeline):
-                line = BatchQueue(relay.batch)
+                queue = BatchQueue(relay.batch)
                 await side_by_side(
-                    self._examine(pipeline, consumer, line, stop),
-                    self._finish(pipeline, line, stop),
+                    self._examine(pipeline, consumer, queue, stop),
+                    self._finish(pipeline, queue, stop),
                 )
 
     async def _examine(
-        self, pipeline: Pipeline, consumer: BatchConsumer, line: BatchQueue, stop: asyncio.Event
+        self, pipeline: Pipeline, consumer: BatchConsumer, queue: BatchQueue, stop: asyncio.Event
     ) -> None:
         relay = self.settings.relay
         try:
@@ -156,29 +156,29 @@ class Worker:
                 is_suspect = batch[0].tries > TRIES_IN_COMPANY
                 # A small batch is examined and recorded in one step, while the next one fills.
                 is_small = len(batch) < min(GROUP, relay.batch)
-                if is_small or is_suspect:  # a suspect may crash the worker: finish all others
-                    await line.until_idle()
-                await line.put(await pipeline.examine(batch, record=is_small))
+                if is_small or is_suspect:  # a suspect batch may crash the worker; drain first
+                    await queue.until_idle()
+                await queue.put(await pipeline.examine(batch, record=is_small))
                 if is_suspect:
-                    await line.until_idle()  # the next message comes when this one is done
+                    await queue.until_idle()  # take the next message only after this one is done
         finally:
-            await line.end()
+            await queue.end()
 
-    async def _finish(self, pipeline: Pipeline, line: BatchQueue, stop: asyncio.Event) -> None:
-        while (examined := await line.take()) is not None:
-            put_off = 0
-            for part in examined.parts():
+    async def _finish(self, pipeline: Pipeline, queue: BatchQueue, stop: asyncio.Event) -> None:
+        while (validated := await queue.take()) is not None:
+            deferred = 0
+            for part in validated.parts():
                 outcome = await pipeline.finish(part)
                 self.told(outcome)
-                put_off += len(outcome.again)
-            if put_off == len(examined.batch):
+                deferred += len(outcome.again)
+            if deferred == len(validated.batch):
                 # Something that every package needs is unavailable, such as the body store.
                 await pause(stop, RECONNECT_FIRST_S)
 
 
 @asynccontextmanager
 async def _flushing(pipeline: Pipeline) -> AsyncIterator[None]:
-    """Call :meth:`Pipeline.flush` regularly, because no further batch may come to do it."""
+    """Flush a pipeline periodically during the block, in case no further batch does so."""
 
     async def flush() -> None:
         while True:

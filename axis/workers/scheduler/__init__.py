@@ -1,1 +1,1 @@
-"""The scheduler: notifies queues again, releases held deliveries, expires old ones, reminds."""
+"""The scheduler, which repeats notices, releases and expires deliveries, and sends reminders."""

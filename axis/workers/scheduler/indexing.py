@@ -1,4 +1,4 @@
-"""Updates the search index and the hourly counts after the relay, which never waits for them."""
+"""Update the search index and hourly statistics without delaying the relay."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from axis.services.search.indexing import Filler
 
 @dataclass(slots=True, kw_only=True)
 class Follower:
-    """Indexes and counts packages and deliveries that are new in the database."""
+    """A job that adds new packages and deliveries to the search index and hourly statistics."""
 
     engine: sa.Engine
     clock: Callable[[], datetime]
@@ -22,12 +22,15 @@ class Follower:
     _counter: Counter = field(init=False)
 
     def __post_init__(self) -> None:
-        """Continue where the index and the counts end."""
+        """Create the search indexer and the statistics aggregator.
+
+        Both resume from their position in the database.
+        """
         self._filler = Filler(self.engine)
         self._counter = Counter(self.engine)
 
     def round(self) -> None:
-        """Index and count everything since the last round.
+        """Index and count the packages and deliveries recorded since the last round.
 
         Raises:
             DatabaseUnavailableError: the next round does the rest.

@@ -1,8 +1,8 @@
-"""Fetches revocation lists and OCSP responses, and removes unused attachments.
+"""Fetch revocation lists and OCSP responses, and remove unused attachments.
 
-This runs beside the scheduler's rounds, because a slow responder must not delay reminders. A failed
-fetch raises an alarm, which ends when a fetch succeeds; until it expires, the last list or response
-stays in use.
+This runs alongside the scheduler's rounds, because a slow responder must not delay reminders. A
+failed fetch raises an alarm, which ends when a fetch succeeds. The last list or response stays in
+use until it expires.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _NO_RESPONSE: Final = "certificate.answer-not-fetched"
 
 
 class Upkeep:
-    """Periodic maintenance that may take a long time."""
+    """A job that refreshes revocation data and removes unused attachments."""
 
     def __init__(
         self, *, engine: sa.Engine, settings: Settings, clock: Callable[[], datetime]
@@ -45,7 +45,7 @@ class Upkeep:
         self._retries: dict[bytes, tuple[float, datetime]] = {}
 
     def round(self) -> None:
-        """Do the hourly maintenance once; the next round repeats what fails.
+        """Run the hourly maintenance once; failed steps are retried in the next round.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
@@ -90,7 +90,7 @@ class Upkeep:
         failed = {
             _name(result.sha256): result.refusal for result in results if result.refusal is not None
         }
-        # An alarm also ends if another process fetched the response, or none is needed any more.
+        # An alarm also ends if another process fetched the response, or it is no longer needed.
         with transaction(self.engine) as connection:
             raised = {alarm.subject for alarm in alarms(connection) if alarm.code == _NO_RESPONSE}
         ended = raised - failed.keys() - set(map(_name, waiting))

@@ -1,6 +1,7 @@
-"""The scheduler process: one active instance does what is due in rounds, the others stand by.
+"""Run the scheduler, with one active instance doing the due work and the others on standby.
 
-The parts of a round are independent: while RabbitMQ is unavailable, deliveries still expire.
+The steps of a round are independent. For example, deliveries still expire while RabbitMQ is
+unavailable.
 """
 
 from __future__ import annotations
@@ -46,11 +47,11 @@ from axis.workers.scheduler.reports import ReportScheduler
 log = logging.getLogger(__name__)
 
 _STANDBY_S: Final = 2.0  #: how often a standby tries to get the lock
-_FIRST_WATCH_S: Final = 10.0  #: before the first checks, so that the other processes have started
+_FIRST_WATCH_S: Final = 10.0  #: delay before the first checks, while other processes start
 
 
 class Clock:
-    """The scheduler."""
+    """The scheduler process, which runs periodic tasks while it holds the database lock."""
 
     def __init__(
         self,
@@ -73,7 +74,7 @@ class Clock:
         self._declared: frozenset[str] = frozenset()  #: systems whose queues were declared
 
     async def run(self, stop: asyncio.Event) -> None:
-        """Work while holding the scheduler's lock, else stand by for it, until ``stop`` is set."""
+        """Run the scheduler until ``stop`` is set, standing by while another holds the lock."""
         while not stop.is_set():
             try:
                 with hold_lock(self._engine, "clock") as lock:
@@ -90,7 +91,7 @@ class Clock:
 
     @asynccontextmanager
     async def _slow_work(self) -> AsyncIterator[None]:
-        """Run the slow tasks beside the rounds, while this process is the scheduler."""
+        """Run the slow background tasks while this process is the active scheduler."""
         settings = self._settings
         upkeep = Upkeep(engine=self._engine, settings=settings, clock=self._clock)
         follower = Follower(engine=self._engine, clock=self._clock)
@@ -123,7 +124,7 @@ class Clock:
 
         async def write_reports() -> None:
             # After an outage there is much to catch up on; the pause leaves time for other tasks.
-            while await asyncio.to_thread(reports.round):  # noqa: ASYNC110  nothing is waited for
+            while await asyncio.to_thread(reports.round):  # noqa: ASYNC110  not a busy wait
                 await asyncio.sleep(1)
 
         works = [
@@ -151,7 +152,7 @@ class Clock:
             await asyncio.to_thread(checker.close)
 
     async def round(self) -> None:
-        """Do everything that is due now, once.
+        """Run once all scheduled work that is due now.
 
         Raises:
             DatabaseUnavailableError: the next round does the rest.
@@ -169,10 +170,10 @@ class Clock:
             log.error("RabbitMQ is unsafe", extra={"facts": dict(error.facts)})
 
     async def notify(self) -> int:
-        """Publish the notices that systems' queues lack; return how many were published.
+        """Publish the notices missing from the systems' queues, and return their number.
 
-        Connects to RabbitMQ only if notices are due or queues may be missing: those of a new
-        system, and every few rounds any that were lost.
+        This connects to RabbitMQ only if notices are due or queues may be missing. Queues are
+        declared for a new system, and again every few rounds in case any were lost.
 
         Raises:
             BusUnavailableError: RabbitMQ cannot be reached.
@@ -226,7 +227,7 @@ def work(settings: Settings) -> None:
 async def _repeat(
     name: str, work: Callable[[], Awaitable[object]], *, every_s: float, first_s: float = 0.0
 ) -> None:
-    """Do some work at an interval, first after ``first_s`` seconds; what fails is repeated."""
+    """Run a task at a fixed interval, starting after ``first_s`` seconds and logging failures."""
     await asyncio.sleep(first_s)
     while True:
         try:
@@ -235,6 +236,6 @@ async def _repeat(
             extra = {"task": name, "code": error.code, "facts": dict(error.facts)}
             log.warning("a task is put off", extra=extra)
         except Exception:
-            # The boundary: a mistake here must not end what is due otherwise.
+            # Catch everything, because a bug in one task must not stop the other scheduled work.
             log.exception("a task failed", extra={"task": name})
         await asyncio.sleep(every_s)

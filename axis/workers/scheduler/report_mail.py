@@ -25,7 +25,9 @@ _TYPES: Final = {
 
 
 def mail_file(file: ReportFile, entry: Entry, settings: Settings) -> None:
-    """Send a file through the mail server of ``[alerts]``; a repeated mail has the same Message-ID.
+    """Email a report file through the mail server configured in ``[alerts]``.
+
+    A repeated email has the same Message-ID.
 
     Raises:
         AxisError: ``report.file-unwritable``: the file no longer exists.
@@ -40,11 +42,11 @@ def mail_file(file: ReportFile, entry: Entry, settings: Settings) -> None:
             "report.file-unwritable", path=file.path, reason=error.strerror or str(error)
         ) from error
     sender = alerts.mail_from or f"axis@{socket.getfqdn()}"
-    say = entry.lang == "vi"
+    is_vietnamese = entry.lang == "vi"
     mail = EmailMessage()
     mail["From"] = sender
     mail["To"] = ", ".join(entry.mail_to)
-    mail["Subject"] = f"{'Báo cáo' if say else 'Report'} {entry.name} {file.period}"
+    mail["Subject"] = f"{'Báo cáo' if is_vietnamese else 'Report'} {entry.name} {file.period}"
     mail["Date"] = format_datetime(file.written_at)
     mail["Message-ID"] = (
         f"<report-{file.name}-{file.period}-{file.form}@{sender.rpartition('@')[2] or 'axis'}>"

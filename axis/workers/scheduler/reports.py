@@ -1,7 +1,7 @@
-"""Scheduled reports: close the figures of each period, and write and mail the report files once.
+"""Close each reporting period, and write and mail each scheduled report file once.
 
-A file is written before the database records it. After a crash between the two it is written again
-with the same bytes, because closed figures do not change.
+A file is written before the database records it. After a crash between the two steps, it is written
+again with the same bytes, because closed reports do not change.
 """
 
 from __future__ import annotations
@@ -56,7 +56,10 @@ LOOKS: Final = {
 
 @dataclass(kw_only=True)
 class ReportScheduler:
-    """Runs the report schedule; called regularly by the clock process."""
+    """A job that closes periods and writes and mails the scheduled reports.
+
+    The scheduler calls it regularly.
+    """
 
     engine: sa.Engine
     settings: Settings
@@ -127,7 +130,7 @@ class ReportScheduler:
             put_file(path, content)
         except DatabaseUnavailableError:
             raise
-        except AxisError as error:  # its folder or office is missing; the other files are written
+        except AxisError as error:  # missing folder or office; continue with the other files
             self._alarm(error, entry.name)
             return 0
         with transaction(self.engine) as connection:
@@ -191,9 +194,9 @@ class ReportScheduler:
     def _report_schedule_errors(self) -> None:
         for error in self._wrong:
             self._alarm(error, str(error.refusal.facts["name"]))
-        well = [entry.name for entry in self._entries]
+        valid_names = [entry.name for entry in self._entries]
         with transaction(self.engine) as connection:
-            end_alarms(connection, ScheduleWrongError.code, well, at=self.clock())
+            end_alarms(connection, ScheduleWrongError.code, valid_names, at=self.clock())
         self._has_reported_errors = True
 
     def _alarm(self, error: AxisError, subject: str) -> None:
@@ -207,9 +210,9 @@ class ReportScheduler:
 
 
 def read_schedule(settings: Settings) -> tuple[list[Entry], list[ScheduleWrongError]]:
-    """Return the valid entries of the schedule, and the errors of the others."""
+    """Return the valid entries of the report schedule, and an error for each invalid entry."""
     entries: dict[str, Entry] = {}
-    wrong = []
+    errors = []
     for text in settings.reports.schedule:
         try:
             entry = entry_of(text)
@@ -217,5 +220,5 @@ def read_schedule(settings: Settings) -> tuple[list[Entry], list[ScheduleWrongEr
                 raise ScheduleWrongError(name=entry.name, reason="name: one of its own")
             entries[entry.name] = entry
         except ScheduleWrongError as error:
-            wrong.append(error)
-    return list(entries.values()), wrong
+            errors.append(error)
+    return list(entries.values()), errors

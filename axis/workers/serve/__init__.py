@@ -1,1 +1,1 @@
-"""Run a whole axis in one process tree: for small installations, demos and tests."""
+"""Run a whole axis in one process tree, for small installations, demos and tests."""

@@ -31,7 +31,7 @@ Figure = tuple[str, tuple[str, ...], float]
 
 
 class Figures(Collector):
-    """A Prometheus collector that reads at most every ``records_s`` and caches the samples."""
+    """A Prometheus collector that caches its samples for ``records_s`` seconds."""
 
     def __init__(self, settings: Settings, engine: sa.Engine, now: Callable[[], datetime]) -> None:
         self._settings = settings
@@ -47,16 +47,16 @@ class Figures(Collector):
             if time.monotonic() - self._read_at >= self._settings.metrics.records_s:
                 self._figures = [*self._of_records(), *self._of_broker(), *self._of_disks()]
                 self._read_at = time.monotonic()
-            figures = list(self._figures)
+            samples = list(self._figures)
         for metric in SHOWN:
             family = GaugeMetricFamily(metric.name, metric.en, labels=metric.labels)
-            for name, labels, value in figures:
+            for name, labels, value in samples:
                 if name == metric.name:
                     family.add_metric(list(labels), value)
             yield family
 
     def describe(self) -> list[GaugeMetricFamily]:
-        """Return all metrics without samples, without a query."""
+        """Return the metric descriptions without querying any samples."""
         return [GaugeMetricFamily(metric.name, metric.en, labels=metric.labels) for metric in SHOWN]
 
     def _of_records(self) -> list[Figure]:
@@ -86,8 +86,8 @@ class Figures(Collector):
                 found += [("axis_alarms", (code,), codes[code]) for code in sorted(codes)]
                 results = check_results(connection)
                 for result in results:
-                    place = ORDER.index(Verdict(result.verdict))
-                    found.append(("axis_check_verdict", (result.name,), place))
+                    index = ORDER.index(Verdict(result.verdict))
+                    found.append(("axis_check_verdict", (result.name,), index))
                 if results:
                     age = (now - max(result.at for result in results)).total_seconds()
                     found.append(("axis_check_age_seconds", (), age))

@@ -1,4 +1,4 @@
-"""Errors of starting processes."""
+"""Errors raised when processes start."""
 
 from __future__ import annotations
 
@@ -6,6 +6,6 @@ from axis.errors import AxisError
 
 
 class MetricsAddressError(AxisError):
-    """The metrics cannot be served at this address."""
+    """The metrics server cannot listen on the configured address."""
 
     code = "metrics.address"

@@ -24,12 +24,12 @@ _LEVELS: Final = ("debug", "info", "warning", "error", "critical")
 #: Attributes of every log record; all others are fields of the event.
 _PLAIN: Final = frozenset(vars(logging.makeLogRecord({}))) | {"message", "asctime", "taskName"}
 _SAID: Final = "error when creating transport"
-#: Libraries of whose tracebacks only the last line is useful.
+#: Libraries for which only the last line of a traceback is useful.
 _BRIEF: Final = ("aiormq", "aio_pika", "asyncio", "psycopg", "sqlalchemy", "uvicorn", "httpx")
 
 
 def begin_logging(settings: LogSettings, process: str) -> None:
-    """Configure logging for this process, under its name.
+    """Configure logging for this process, labelling each line with the process name.
 
     Raises:
         AxisError: ``settings.invalid``: the format or level is unknown.
@@ -53,12 +53,12 @@ def begin_logging(settings: LogSettings, process: str) -> None:
 
 
 class _Handler(logging.StreamHandler[TextIO]):
-    """The axis's own handler: reconfiguring replaces it and leaves other handlers alone."""
+    """A log handler that is replaced on reconfiguration, unlike third-party handlers."""
 
     def filter(self, record: logging.LogRecord) -> bool:
         """Drop the libraries' messages about failed reconnections, which the axis logs itself."""
-        is_said = record.name.startswith("aiormq") and str(record.msg).startswith(_SAID)
-        return not is_said and bool(super().filter(record))
+        is_duplicate = record.name.startswith("aiormq") and str(record.msg).startswith(_SAID)
+        return not is_duplicate and bool(super().filter(record))
 
 
 class _Lines(logging.Formatter):
@@ -77,8 +77,8 @@ class _Lines(logging.Formatter):
 
     @staticmethod
     def at(record: logging.LogRecord) -> str:
-        instant = datetime.fromtimestamp(record.created, UTC)
-        return instant.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+        timestamp = datetime.fromtimestamp(record.created, UTC)
+        return timestamp.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 class _Json(_Lines):
@@ -98,9 +98,9 @@ class _Text(_Lines):
     def format(self, record: logging.LogRecord) -> str:
         facts = self.facts(record)
         trace = facts.pop("trace", None)
-        said = " ".join(f"{name}={_shown(value)}" for name, value in facts.items())
+        fields = " ".join(f"{name}={_shown(value)}" for name, value in facts.items())
         line = f"{self.at(record)} {record.levelname.lower()} {self.process}: {record.getMessage()}"
-        line = one_line(f"{line} {said}".rstrip())
+        line = one_line(f"{line} {fields}".rstrip())
         return f"{line}\n{indent(visible(str(trace)), '  ')}" if trace else line
 
 

@@ -1,4 +1,4 @@
-"""``axis metrics``: the HTTP server, one on each machine, from which Prometheus reads metrics."""
+"""Serve metrics to Prometheus over HTTP (``axis metrics``), with one server per machine."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ from axis.workers.serve.errors import MetricsAddressError
 
 @contextmanager
 def serving(settings: Settings) -> Iterator[int]:
-    """Serve ``/metrics`` during the block; yields the port.
+    """Serve ``/metrics`` for the duration of the block, and yield the port.
 
     Raises:
-        MetricsAddressError: it cannot listen on this address.
+        MetricsAddressError: the server cannot listen on the configured address.
     """
     metrics = settings.metrics
     folder = settings.path(metrics.folder)
@@ -55,7 +55,7 @@ def check_address(settings: MetricSettings) -> None:
     """Check that the metrics server can listen on its address.
 
     Raises:
-        MetricsAddressError: it cannot, for example because the port is taken.
+        MetricsAddressError: the address is unusable, for example because the port is in use.
     """
     family = socket.AF_INET6 if ":" in settings.host else socket.AF_INET
     try:
@@ -65,7 +65,10 @@ def check_address(settings: MetricSettings) -> None:
 
 
 def work(settings: Settings, *, told: Callable[[int], None] | None = None) -> None:
-    """Serve until SIGTERM or SIGINT; ``told`` is called with the port once the server listens."""
+    """Serve metrics until SIGTERM or SIGINT.
+
+    ``told`` is called with the port once the server listens.
+    """
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.set())
@@ -81,9 +84,10 @@ def _taken(settings: MetricSettings, error: OSError) -> MetricsAddressError:
 
 
 def forget_dead(folder: Path) -> None:
-    """Remove the counts of ended processes when the server starts.
+    """Delete the metric files of processes that have exited.
 
-    Prometheus treats the lower values as a counter reset, as after a restart.
+    This runs when the server starts. Prometheus treats the lower values as a counter reset, as
+    after a restart.
     """
     for path in folder.glob("*_*.db"):
         number = path.stem.rpartition("_")[2]

@@ -24,8 +24,8 @@ from axis.store.engine import check_durability, open_engine
 from axis.store.migrate import upgrade
 from axis.trust.access.sealing import KEY_BYTES
 
-#: Lines by which earlier releases hide the private RabbitMQ of now: the address of theirs, with a
-#: made-up password, and an empty address of the management API.
+#: Settings lines written by earlier releases that would override the current private RabbitMQ. They
+#: hold the old address with a generated password, and an empty management API address.
 _OF_EARLIER_BROKER: Final = re.compile(
     r'^(url = "amqp://axis:[\w-]{24}@127\.0\.0\.1:(?!5672/)\d+/"|management = "")\n', re.MULTILINE
 )
@@ -37,7 +37,7 @@ _NEW_FILE: Final = """\
 
 
 def prepare(settings: Settings) -> None:
-    """Create what is missing; never replaces anything.
+    """Create the missing tables, folders and keys of an installation, replacing nothing.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -66,10 +66,10 @@ def prepare(settings: Settings) -> None:
 
 
 def tell_commands(settings: Settings) -> Path:
-    """Write the settings by which other commands find a private RabbitMQ; return their path.
+    """Write the settings that let other commands find a private RabbitMQ; return the path.
 
-    The path is for ``--config``. People edit that file: it is created if missing, and otherwise
-    only what earlier releases wrote into it about their private RabbitMQ is removed.
+    The path is for ``--config``. Users edit that file, so it is created if missing. Otherwise only
+    the lines that earlier releases wrote about their private RabbitMQ are removed.
     """
     config = as_saved(settings.path("axis.toml"))
     if config.exists():
@@ -80,6 +80,6 @@ def tell_commands(settings: Settings) -> Path:
     else:
         replace_private(config, _NEW_FILE.encode())
     home = str(Path(settings.home).absolute())
-    told = msgspec.toml.encode(msgspec.structs.replace(settings, home=home))
-    replace_private(config.with_name(RUNNING), told)
+    content = msgspec.toml.encode(msgspec.structs.replace(settings, home=home))
+    replace_private(config.with_name(RUNNING), content)
     return config

@@ -1,4 +1,4 @@
-"""The processes that make up an axis, by name."""
+"""Map the names of the axis's processes to their entry points."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from axis.settings import Settings
 
 
 class AdapterProcesses(Protocol):
-    """The processes of the protocol adapters, which ``axis`` must not import."""
+    """The entry points of the protocol adapters, which the ``axis`` package must not import."""
 
     def serve_gateway(self, settings: Settings, listening: Event | None = None) -> None:
         """Run the HTTP APIs."""
@@ -43,7 +43,7 @@ def serve_notary(settings: Settings) -> None:
 
 
 def serve_courier(settings: Settings) -> None:
-    """Run the courier in this process until SIGTERM or SIGINT."""
+    """Run the webhook sender in this process until SIGTERM or SIGINT."""
     from axis.workers.webhooks.process import work
 
     work(settings)
@@ -59,7 +59,10 @@ def serve_metrics(settings: Settings) -> None:
 def processes_of(
     settings: Settings, adapters: AdapterProcesses, *, listening: Event | None = None
 ) -> dict[str, Callable[[Settings], None]]:
-    """Return the processes of a whole axis, by name; the gateway sets ``listening`` when ready."""
+    """Return the entry points of all processes of an axis, by name.
+
+    The gateway sets ``listening`` when it is ready.
+    """
     from axis.workers.relay.run import work
     from axis.workers.scheduler.process import work as serve_clock
 
@@ -82,8 +85,8 @@ def processes_on_demand(
 ) -> dict[str, Callable[[Settings], None]]:
     """Return the optional processes for which the database has work now, by name.
 
-    Returns none if the database cannot be reached. Whoever asks often gives an ``engine``, which
-    keeps its connection.
+    The result is empty if the database cannot be reached. A frequent caller should pass an
+    ``engine``, which keeps its connection open.
     """
     from axis.store.engine import open_engine, transaction
     from axis.store.peers import peers

@@ -1,7 +1,8 @@
-"""Start a process of the axis: wait for unavailable servers, and refuse unsafe settings.
+"""Start a process of the axis, waiting for unavailable servers and refusing unsafe settings.
 
-An unavailable server usually comes back by itself, so the process logs it once and waits. A setting
-under which accepted data could be lost needs a person: the process names it and exits.
+An unavailable server usually comes back by itself, so the process logs the outage once and waits. A
+setting under which accepted data could be lost needs an operator, so the process names it and
+exits.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ from axis.workers.serve.logs import begin_logging
 
 _FIRST_S: Final = 0.5
 _MOST_S: Final = 10.0
-#: Not a wait for RabbitMQ: every process does that later, and meanwhile does its other work.
+#: Timeout of the queue check. Each process waits for RabbitMQ later, while doing its other work.
 _ASK_S: Final = 5.0
 
 
@@ -41,11 +42,11 @@ def begin(
     *,
     sleep: Callable[[float], None] = time.sleep,
 ) -> None:
-    """Wait until this process can start working.
+    """Set up logging and metrics, wait for the database, and check that storage is safe.
 
     Args:
-        settings: of the installation.
-        process: its name in the log.
+        settings: the settings of the installation.
+        process: the name of this process in the log.
         sleep: waits between two attempts.
 
     Raises:
@@ -54,9 +55,9 @@ def begin(
         UnsafeQueueError: an existing queue could lose messages.
         AxisError: ``body.store-unsafe``: the body store ignores conditional writes, or is used
             without TLS.
-        AxisError: it cannot be opened.
+        AxisError: the body store cannot be opened.
         AxisError: ``settings.invalid``: the settings of the log are wrong.
-        AxisError: ``telemetry.absent``: traces are asked for, and the library is not installed.
+        AxisError: ``telemetry.absent``: tracing is enabled, but the library is not installed.
     """
     keep_files_private()
     begin_logging(settings.logs, process)
@@ -65,7 +66,7 @@ def begin(
     if settings.telemetry.endpoint:
         begin_tracing(settings.telemetry.endpoint, process)
     await_database(settings, process, sleep=sleep)
-    with suppress(BodyStoreFullError):  # unavailable; whoever needs it reports that when it is used
+    with suppress(BodyStoreFullError):  # an outage is reported when the store is used
         check_bodies(settings)
     with suppress(BusUnavailableError, TimeoutError):
         asyncio.run(check_queues(settings))
@@ -92,11 +93,11 @@ def await_database(
     tables: bool = True,
     sleep: Callable[[float], None] = time.sleep,
 ) -> None:
-    """Wait until the database answers, and check that it is safe; logs once that it is unavailable.
+    """Wait until the database responds, and check that it cannot lose commits.
 
     Args:
-        settings: of the installation.
-        process: the name of this process in the log.
+        settings: the settings of the installation.
+        process: the name of this process in the log, where an outage is reported once.
         tables: whether the schema must be of this version.
         sleep: waits between two attempts.
 
@@ -105,7 +106,7 @@ def await_database(
         AxisError: ``store.unsafe``: a commit could be lost.
     """
     engine = open_engine(settings.database_url)
-    pause_s, waits = _FIRST_S, False
+    pause_s, is_waiting = _FIRST_S, False
     try:
         while True:
             try:
@@ -113,22 +114,22 @@ def await_database(
                 if tables:
                     check(engine)
             except DatabaseUnavailableError as error:
-                if not waits:
+                if not is_waiting:
                     _say(process, "waits", error.refusal)
-                waits = True
+                is_waiting = True
                 sleep(pause_s)
                 pause_s = min(pause_s * 2, _MOST_S)
             else:
                 break
     finally:
         engine.dispose()
-    if waits:
+    if is_waiting:
         sys.stderr.write(f"axis {process}: the database answers, work begins\n")
         sys.stderr.flush()
 
 
 def say_refusal(process: str, refusal: Refusal) -> None:
-    """Log on one line why a process exits."""
+    """Log on one line why a process cannot start."""
     _say(process, "does not start", refusal)
 
 

@@ -1,4 +1,4 @@
-"""Start the processes of an axis, restart those that exit, and stop all of them on request.
+"""Start the processes of an axis, restart them when they exit, and stop them on request.
 
 A crash of a process loses nothing: its unfinished work is redelivered. A process that keeps exiting
 at once is restarted with exponential back-off, so that a wrong setting does not load the machine.
@@ -23,7 +23,7 @@ from axis.workers.serve.startup import say_refusal
 
 log = logging.getLogger(__name__)
 
-#: Process name → the function that it runs; importable.
+#: The importable function that each process runs, by process name.
 Targets = Mapping[str, Callable[[Settings], None]]
 
 WATCH_INTERVAL_S = 0.2
@@ -46,7 +46,7 @@ class _Kept:
 
 
 class Supervisor:
-    """Keeps named processes running; ``targets`` are importable functions of the settings."""
+    """A supervisor that keeps named processes running and restarts them with back-off."""
 
     def __init__(
         self,
@@ -56,11 +56,11 @@ class Supervisor:
         before: Callable[[Settings, str], None] | None = None,
         on_demand: Callable[[Settings], Targets] | None = None,
     ) -> None:
-        """Store what to run.
+        """Store the processes to run, without starting them.
 
         Args:
             settings: passed to each process.
-            targets: process name → the function that it runs.
+            targets: the importable function that each process runs, by process name.
             before: runs first in each process, such as :func:`axis.workers.serve.startup.begin`;
                 importable.
             on_demand: called periodically; returns further processes that are needed now.
@@ -73,11 +73,11 @@ class Supervisor:
         self._kept: dict[str, _Kept] = {}
 
     def start(self) -> None:
-        """Start all processes."""
+        """Start all supervised processes."""
         self._start(self._targets)
 
     def watch(self, stop: threading.Event, *, also: Callable[[], None] | None = None) -> None:
-        """Keep the processes running until ``stop`` is set, and start those needed on demand.
+        """Keep the processes running until ``stop`` is set, and start on-demand processes.
 
         ``also`` is called periodically; an exception from it ends the loop.
         """
@@ -98,20 +98,20 @@ class Supervisor:
             self._start({name: wanted[name] for name in sorted(new)})
 
     def mend(self) -> None:
-        """Check every process once, and restart those that are due."""
+        """Check every process once, and restart exited processes whose back-off has elapsed."""
         now = time.monotonic()
-        for name, kept in self._kept.items():
-            if kept.due is None and not kept.process.is_alive():
-                steady = now - kept.started > STEADY_S
-                kept.pause_s = 0.1 if steady else min(kept.pause_s * 2, RESTART_MOST_S)
-                kept.due = now + kept.pause_s
+        for name, child in self._kept.items():
+            if child.due is None and not child.process.is_alive():
+                steady = now - child.started > STEADY_S
+                child.pause_s = 0.1 if steady else min(child.pause_s * 2, RESTART_MOST_S)
+                child.due = now + child.pause_s
                 log.error(
                     "a process died",
-                    extra={"worker": name, "exit": kept.process.exitcode, "pause": kept.pause_s},
+                    extra={"worker": name, "exit": child.process.exitcode, "pause": child.pause_s},
                 )
-            elif kept.due is not None and now >= kept.due:
-                kept.process, kept.started = self._spawn(name, kept.target), now
-                kept.due = None
+            elif child.due is not None and now >= child.due:
+                child.process, child.started = self._spawn(name, child.target), now
+                child.due = None
 
     def _start(self, targets: Targets) -> None:
         for name, target in targets.items():
@@ -121,22 +121,22 @@ class Supervisor:
 
     def stop(self) -> None:
         """Stop all processes: first with SIGTERM, then with SIGKILL."""
-        for kept in self._kept.values():
-            kept.process.terminate()
+        for child in self._kept.values():
+            child.process.terminate()
         until = time.monotonic() + STOP_TIMEOUT_S
-        for kept in self._kept.values():
-            kept.process.join(max(0.1, until - time.monotonic()))
-            if kept.process.is_alive():
-                kept.process.kill()
-                kept.process.join()
+        for child in self._kept.values():
+            child.process.join(max(0.1, until - time.monotonic()))
+            if child.process.is_alive():
+                child.process.kill()
+                child.process.join()
         self._kept.clear()
 
     def process_ids(self) -> Mapping[str, int]:
         """Return the ids of the running processes, by name."""
         return {
-            name: kept.process.pid
-            for name, kept in self._kept.items()
-            if kept.process.pid and kept.process.is_alive()
+            name: child.process.pid
+            for name, child in self._kept.items()
+            if child.process.pid and child.process.is_alive()
         }
 
     def _spawn(self, name: str, target: Callable[[Settings], None]) -> BaseProcess:
@@ -147,7 +147,7 @@ class Supervisor:
 
 
 def _nothing(_settings: Settings) -> Targets:
-    """Need no further processes."""
+    """Return no on-demand processes; the default callback of a supervisor."""
     return {}
 
 
@@ -157,7 +157,7 @@ def _run_below(
     name: str,
     before: Callable[[Settings, str], None] | None,
 ) -> None:
-    """Run one process; it stops, as on SIGTERM, when its supervisor has died.
+    """Run a supervised process, which stops as on SIGTERM if its supervisor dies.
 
     Expected errors are logged on one line; only bugs show a traceback.
     """

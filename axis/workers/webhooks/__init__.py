@@ -1,7 +1,7 @@
-"""Webhooks: notifies systems at their HTTPS endpoints of deliveries that wait for them.
+"""Notify systems of their pending deliveries through their HTTPS webhook endpoints.
 
-A notice lists deliveries; the system then fetches and confirms them as usual. Pending notifications
-are written to the database before their queue message is acknowledged, so every delivery is
-notified at least once, whatever crashes. A failing endpoint is tried less and less often, until the
-delivery itself has ended.
+A notification lists deliveries, which the system then fetches and confirms as usual. Pending
+notifications are written to the database before their queue message is acknowledged, so every
+delivery is notified at least once, even after a crash. A failing endpoint is retried at growing
+intervals until the delivery itself has ended.
 """

@@ -1,4 +1,4 @@
-"""Consumes the queues of systems with a webhook and records which deliveries to notify.
+"""Consume the queues of systems with a webhook, and record the notifications to send.
 
 The queues only make notifications fast. Deliveries whose queue message was lost are found in the
 database.
@@ -35,7 +35,7 @@ _GATHER_S: Final = 0.02
 
 
 class Listener:
-    """Consumes the queues of the systems that were passed to :meth:`follow`."""
+    """A consumer of the delivery queues of systems that have a webhook."""
 
     def __init__(
         self, settings: Settings, engine: sa.Engine, clock: Callable[[], datetime]
@@ -54,7 +54,7 @@ class Listener:
             self._changed.set()
 
     async def wait(self, seconds: float, stop: asyncio.Event) -> None:
-        """Wait until new notifications are recorded, the time is over, or ``stop`` is set."""
+        """Wait until new notifications are recorded, the timeout expires, or ``stop`` is set."""
         waiting = {asyncio.ensure_future(self._news.wait()), asyncio.ensure_future(stop.wait())}
         await asyncio.wait(waiting, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
         for task in waiting:
@@ -62,7 +62,10 @@ class Listener:
         self._news.clear()
 
     async def run(self, stop: asyncio.Event) -> None:
-        """Consume until ``stop`` is set; without RabbitMQ, only the database says what is due."""
+        """Consume the queues until ``stop`` is set, reconnecting after an outage.
+
+        While RabbitMQ is unavailable, due notifications are found through the database only.
+        """
         while not stop.is_set():
             self._changed.clear()
             if not self._systems:
@@ -101,16 +104,17 @@ class Listener:
     ) -> None:
         async for batch in consumer.batches(size=_BATCH, gather_s=_GATHER_S, stop=stop):
             notices: list[DeliveryNotice] = []
-            for taken in batch:
+            for message in batch:
                 with suppress(NoticeUnreadableError):
-                    notices.append(parse_delivery_notice(taken.body, queue=queue))
+                    notices.append(parse_delivery_notice(message.body, queue=queue))
             # While the database is unavailable, keep the messages unacknowledged: closing the
             # connection would count as a failed delivery of each.
             while not await self._is_recorded(system_id, notices):
                 await pause(stop, _AGAIN_S)
                 if stop.is_set():
                     return
-            # From here the database has them. After a crash before this, RabbitMQ redelivers them.
+            # The notifications are now in the database. After an earlier crash, RabbitMQ redelivers
+            # the messages.
             await self.acknowledge(consumer, batch)
             self._news.set()
 
@@ -133,5 +137,5 @@ class Listener:
 
     async def acknowledge(self, consumer: BatchConsumer, batch: Sequence[Taken]) -> None:
         """Acknowledge messages one by one, because other queues share the channel."""
-        for taken in batch:
-            await consumer.acknowledge_one(taken)
+        for message in batch:
+            await consumer.acknowledge_one(message)

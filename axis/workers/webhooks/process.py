@@ -1,12 +1,13 @@
-"""The webhook process: notifies each endpoint of its due deliveries, independently of the others.
+"""Run the webhook sender, which notifies each endpoint of its due deliveries independently.
 
-1. Record the deliveries named in the queues, then acknowledge; look for those the queues missed.
+1. Record the deliveries named in the queues, acknowledge them, and look for missed deliveries.
 2. Claim the due deliveries of an endpoint for the time of a lease.
-3. Sign one notice of them and send it.
-4. Record that it was accepted, or when it is tried again.
+3. Sign and send one notification that lists them.
+4. Record that the notification was accepted, or when it will be retried.
 
-A crash after 1 leaves rows that are due; after 2 or 3, rows that become due when the lease ends. So
-every delivery is notified at least once. Several couriers may run: a claim belongs to one of them.
+A crash after step 1 leaves rows that are due. A crash after step 2 or 3 leaves rows that become due
+when the lease ends. Every delivery is therefore notified at least once. Several webhook senders may
+run, because each claim belongs to only one of them.
 """
 
 from __future__ import annotations
@@ -50,14 +51,14 @@ from axis.workers.webhooks.listen import Listener
 
 log = logging.getLogger(__name__)
 
-#: Deliveries missed by the queues that one transaction records for a system.
+#: Maximum number of a system's deliveries missed by the queues that one transaction records.
 MISSED: Final = 1000
-#: Endpoints that are notified at the same time.
+#: Maximum number of endpoints that are notified concurrently.
 AT_ONCE: Final = 64
 
 
 class Courier:
-    """Sends webhook notices."""
+    """A worker that sends webhook notifications to the systems' endpoints."""
 
     def __init__(
         self,
@@ -83,7 +84,7 @@ class Courier:
         self._ending = False
 
     async def run(self, stop: asyncio.Event) -> None:
-        """Send due notices until ``stop`` is set."""
+        """Send due webhook notifications until ``stop`` is set."""
         listening: asyncio.Task[None] = asyncio.create_task(self._listener.run(stop))
         try:
             while not stop.is_set():
@@ -104,7 +105,7 @@ class Courier:
             await self._reach.close()
 
     async def round(self, *, wait: bool = False) -> None:
-        """Start to send due notices; with ``wait``, return when they have been sent.
+        """Start sending the due notifications; with ``wait``, return once they have been sent.
 
         Raises:
             DatabaseUnavailableError: the next round does the rest.
@@ -120,7 +121,7 @@ class Courier:
             await asyncio.gather(*self._pushing.values())
 
     def _look(self) -> tuple[dict[str, Webhook], list[str], dict[str, Health]]:
-        """Record what the queues missed (step 1); return webhooks, due systems and their health."""
+        """Record deliveries that the queues missed; return webhooks, due systems and health."""
         now = self._clock()
         with transaction(self._engine) as connection:
             webhooks = {webhook.system_id: webhook for webhook in list_webhooks(connection)}
@@ -132,7 +133,7 @@ class Courier:
             return webhooks, due, dict(webhook_healths(connection))
 
     async def _serve(self, webhook: Webhook, health: Health) -> None:
-        """Notify one endpoint until nothing is due for it, or it fails."""
+        """Send notifications to one endpoint until none are due or a request fails."""
         try:
             async with self._turns:
                 while not self._ending:
@@ -148,25 +149,25 @@ class Courier:
         if state is Circuit.OPEN:
             return None
         limit = 1 if state is Circuit.HALF_OPEN else self._settings.batch
-        # 2. Claim. For the time of the lease, no other courier notifies of these deliveries.
+        # 2. Claim. During the lease, no other webhook sender handles these deliveries.
         until = self._clock() + timedelta(seconds=self._settings.lease_s)
         claimed = await asyncio.to_thread(self._claim, webhook.system_id, until, limit)
         if not claimed:
             return None
         # 3. Send. After a crash here the endpoint is notified again; it recognises delivery ids.
         try:
-            answer = await self.push(webhook, claimed)
+            status = await self.push(webhook, claimed)
         except AxisError as error:
             await asyncio.to_thread(self._record_failed, webhook, claimed, health, error)
             return None
         # 4. Record.
-        await asyncio.to_thread(self._record_accepted, webhook, claimed, until, health, answer)
+        await asyncio.to_thread(self._record_accepted, webhook, claimed, until, health, status)
         return WELL
 
     async def push(
         self, webhook: Webhook, claimed: Sequence[ListedDelivery], *, test: bool = False
     ) -> int:
-        """Send one notice; return the HTTP status, which is 2xx.
+        """Send one webhook notification and return the HTTP status, which is always 2xx.
 
         Raises:
             AxisError: ``webhook.failed``: the endpoint did not accept it.
@@ -183,7 +184,7 @@ class Courier:
         return await self._reach.push(sign_notice(notice, webhook.url, self._key, now=now))
 
     async def close(self) -> None:
-        """Close the connections, if :meth:`run` is not used."""
+        """Close the HTTP connections; needed only if :meth:`run` is not used."""
         await self._reach.close()
 
     def _claim(self, system_id: str, until: datetime, limit: int) -> Sequence[ListedDelivery]:
@@ -235,20 +236,20 @@ class Courier:
 
 
 async def push_test(engine: sa.Engine, settings: Settings, webhook: Webhook) -> int:
-    """Send an endpoint a notice without deliveries; return the HTTP status, which is 2xx.
+    """Send a test notification to a webhook and return the HTTP status, which is always 2xx.
 
     Raises:
         AxisError: see :meth:`Courier.push`.
     """
-    courier = Courier(engine, settings, read_courier_key(settings.path(settings.courier.key)))
+    sender = Courier(engine, settings, read_courier_key(settings.path(settings.courier.key)))
     try:
-        return await courier.push(webhook, [], test=True)
+        return await sender.push(webhook, [], test=True)
     finally:
-        await courier.close()
+        await sender.close()
 
 
 def work(settings: Settings) -> None:
-    """Run the courier in this process until SIGTERM or SIGINT.
+    """Run the webhook sender in this process until SIGTERM or SIGINT.
 
     Raises:
         AxisError: ``ledger.key-unreadable``: there is no key; ``axis system webhook set`` creates

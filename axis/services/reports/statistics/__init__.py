@@ -1,1 +1,1 @@
-"""Statistics: hourly counts of packages and delivery times, aggregated in advance."""
+"""Pre-aggregated hourly statistics of packages and delivery times."""

@@ -1,7 +1,8 @@
 """Count the deliveries of each hour, and recount at growing intervals while they progress.
 
-An hour is recounted when its age has grown by a quarter: the current one every minute, yesterday's
-every few hours. So each hour is counted a few dozen times in total, and no count is far behind.
+An hour is recounted when its age has grown by a quarter. The current hour is thus recounted every
+minute, and an hour of yesterday every few hours. Each hour is counted a few dozen times in total,
+and no count is far behind.
 """
 
 from __future__ import annotations
@@ -27,13 +28,13 @@ from axis.store.statistics import (
 #: Age after which counts no longer change significantly.
 GROWS_FOR: Final = timedelta(days=60)
 LEAST: Final = timedelta(minutes=1)
-#: Most offices whose backlog is recorded each hour.
+#: Maximum number of offices whose backlog is recorded each hour.
 OFFICES: Final = 200
 KEPT: Final = timedelta(days=92)
 
 
 def hour_of(at: datetime) -> datetime:
-    """Return the start of the hour that contains an instant."""
+    """Return the start of the hour that contains a timestamp."""
     return at.replace(minute=0, second=0, microsecond=0)
 
 
@@ -46,22 +47,24 @@ def is_due(hour: datetime, counted_at: datetime, now: datetime) -> bool:
 
 
 class Counter:
-    """Counts the hours that are due."""
+    """A job that computes the hourly delivery statistics and refreshes them when due."""
 
     def __init__(self, engine: sa.Engine) -> None:
         self._engine = engine
 
     def round(self, now: datetime, *, most: int = 12) -> int:
-        """Count up to ``most`` hours, and record the current backlog; return the number of hours.
+        """Aggregate the due hours, record the current backlog, and return the number of hours.
+
+        At most ``most`` hours are aggregated in one call.
 
         Raises:
             DatabaseUnavailableError: the remaining hours are counted in the next round.
         """
-        this = hour_of(now)
+        current_hour = hour_of(now)
         with transaction(self._engine) as connection:
-            if not has_backlog(connection, this):
+            if not has_backlog(connection, current_hour):
                 total, offices = backlog_of_now(connection, limit=OFFICES)
-                save_backlog(connection, this, total, offices)
+                save_backlog(connection, current_hour, total, offices)
                 forget_backlog(connection, before=now - KEPT)
             known = counted_hours(connection, since=now - GROWS_FOR - HOUR)
         due = [hour for hour, at in sorted(known.items(), reverse=True) if is_due(hour, at, now)]
@@ -70,17 +73,17 @@ class Counter:
             with transaction(self._engine) as connection:
                 count_hour(connection, hour, now=now)
             done += 1
-        while done < most and self._count_next(this, now):
+        while done < most and self._count_next(current_hour, now):
             done += 1
         return done
 
-    def _count_next(self, this: datetime, now: datetime) -> bool:
-        """Count the next hour that was never counted; hours without packages are skipped."""
+    def _count_next(self, current_hour: datetime, now: datetime) -> bool:
+        """Aggregate the next hour that has no statistics yet, skipping hours without packages."""
         with transaction(self._engine) as connection:
             last = last_counted(connection)
-            if last is not None and last >= this:
+            if last is not None and last >= current_hour:
                 return False
             first = first_judged(connection, since=last + HOUR if last else None)
-            hour = this if first is None else min(hour_of(first), this)
+            hour = current_hour if first is None else min(hour_of(first), current_hour)
             count_hour(connection, hour, now=now)
         return True

@@ -1,4 +1,4 @@
-"""The statistics feed: hourly counts by office or level, as rows or CSV."""
+"""Provide hourly statistics by office or level, as rows or CSV."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ HOUR: Final = timedelta(hours=1)
 
 
 class By(StrEnum):
-    """What rows are grouped by, besides hour and message type."""
+    """The attribute that groups rows of the statistics feed, besides hour and message type."""
 
     OFFICE = "office"
     LEVEL = "level"
@@ -32,11 +32,11 @@ class By(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Row:
-    """One row of the feed; docs/integrate/statistics.md says what each column counts."""
+    """One row of the statistics feed, with the columns defined in docs/integrate/statistics.md."""
 
-    hour: str  #: its begin, UTC
+    hour: str  #: start of the hour, in UTC
     level: str  #: central, provincial, commune; empty where the office is not known
-    office: str  #: its code; empty by level
+    office: str  #: office code; empty when grouped by level
     name: str
     type: str  #: message type; empty where the package could not be read
     sent: int
@@ -63,17 +63,17 @@ def statistics(
     code: str | None = None,
     at: datetime | None = None,
 ) -> list[Row]:
-    """Return the rows of whole hours.
+    """Return the rows of the hourly statistics feed for a range of whole hours.
 
     Args:
         engine: the database.
-        directory: gives the codes, names and levels of offices; None: it is read.
-        since: begin of the first hour.
+        directory: provides the codes, names and levels of offices; loaded if None.
+        since: start of the first hour.
         until: end of the last hour.
-        by: what rows are grouped by.
+        by: the grouping of the rows.
         kind: one message type only.
         code: only the office that has this code.
-        at: when it has the code; by default at the end of the last hour.
+        at: the time at which ``code`` is looked up; by default the end of the last hour.
 
     Raises:
         OfficeUnknownError: no office has the code then.
@@ -121,7 +121,7 @@ def _spans(directory: Directory, since: datetime, until: datetime) -> list[Span]
 def rows_of(counts: Iterable[Count], directory: Directory, *, by: By) -> list[Row]:
     """Convert counts to rows, with the code, name and level that each office had in that hour."""
     sums: dict[tuple[str, str, str, str, str], dict[str, int]] = {}
-    shown: dict[tuple[str, int], Office | None] = {}  # cached while the directory does not change
+    offices: dict[tuple[str, int], Office | None] = {}  # cached while the directory does not change
     hours: dict[datetime, tuple[str, int]] = {}
     for count in counts:
         at = count.hour + HOUR
@@ -130,13 +130,13 @@ def rows_of(counts: Iterable[Count], directory: Directory, *, by: By) -> list[Ro
             hours[count.hour] = (text, directory.period(at))
         hour, period = hours[count.hour]
         known = (count.office_id, period)
-        if count.level is None and known not in shown:
+        if count.level is None and known not in offices:
             # A refused package is stored without office, only with the code in it.
             office_found = directory.office(count.office_id, at) or directory.find(
                 count.office_id, at
             )
-            shown[known] = office_found
-        office = shown.get(known)
+            offices[known] = office_found
+        office = offices.get(known)
         level = count.level if count.level is not None else (office.level.value if office else "")
         code, name = (office.code, office.name) if office else (count.office_id, "")
         if by is By.LEVEL:
@@ -152,7 +152,7 @@ def rows_of(counts: Iterable[Count], directory: Directory, *, by: By) -> list[Ro
 
 
 def as_csv(rows: Iterable[Row]) -> bytes:
-    """Return rows as CSV in UTF-8, the columns named in the first line."""
+    """Return statistics rows as UTF-8 CSV with a header line."""
     file = io.StringIO()
     write_csv(file, chain([COLUMNS], ([getattr(row, name) for name in COLUMNS] for row in rows)))
     return file.getvalue().encode()

@@ -1,4 +1,4 @@
-"""Read the counts of deliveries for the console: today's, and those of some days.
+"""Read delivery statistics for the console, for today or for a range of days.
 
 Every function raises ``DatabaseUnavailableError`` if the database cannot be reached.
 """
@@ -37,7 +37,7 @@ from axis.store.statistics import (
 
 @dataclass(slots=True)
 class Flow:
-    """Traffic of one level and lane in a period."""
+    """The document and delivery totals of one level and lane in a period."""
 
     documents: int = 0
     deliveries: int = 0
@@ -46,7 +46,7 @@ class Flow:
     buckets: Counter[int] = field(default_factory=Counter)
 
     def add(self, traffic: Traffic) -> None:
-        """Add the counts of one hour."""
+        """Add a row of traffic counts to these totals."""
         if traffic.bucket == DOCUMENTS:
             self.documents += traffic.deliveries
             return
@@ -61,49 +61,49 @@ class Flow:
         return tuple(percentile(self.buckets, share) for share in (0.5, 0.9, 0.99))
 
 
-#: Today is compared with the days of the same kind, working or not, among so many.
+#: Today is compared with the days of the same kind (working day or day off) in this window.
 COMPARED: Final = timedelta(days=14)
-#: Offices with the most unfinished deliveries, and the oldest count of them that is shown.
+#: Number of offices listed with the largest backlog, and the maximum age of the counts shown.
 _OFFICES: Final = 8
 _RECENT: Final = timedelta(hours=2)
-#: Fewer days than these make no ordinary day.
+#: Minimum number of earlier days needed to compute a typical day.
 _FEWEST: Final = 2
 
 
 @dataclass(slots=True, kw_only=True)
 class HourOfDay:
-    """An hour of today, and the same hour of an ordinary day: the median of the days before.
+    """The traffic in one hour of today, compared with the median of earlier days.
 
-    Numbers are None for hours that have not begun, and for what nobody counted.
+    Values are None for hours that have not begun or were not counted.
     """
 
     hour: int  #: 0 to 23, in Vietnam
-    came: int | None = None  #: deliveries of the documents that came in the hour
+    came: int | None = None  #: deliveries of the documents received in the hour
     confirmed: int | None = None  #: of these, confirmed until now
     usual: float | None = None
-    left: int | None = None  #: unfinished deliveries at the begin of the hour
+    left: int | None = None  #: unfinished deliveries at the start of the hour
     usually_left: float | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Overview:
-    """What was delivered today, and what needs attention."""
+    """A summary of today's traffic, backlog, alarms and pending approvals."""
 
-    today: datetime  #: its begin in Vietnam
+    today: datetime  #: start of today in Vietnam
     traffic: Sequence[Traffic]
     hours: Sequence[HourOfDay]
-    refusals: Sequence[tuple[str, int]]  #: codes of today's, the most frequent first
-    total: int | None  #: unfinished deliveries at the last full hour; None if nobody counted them
-    waiting: Sequence[tuple[str, int]]  #: the offices with the most of them then, by id
-    counted: datetime | None  #: that hour
+    refusals: Sequence[tuple[str, int]]  #: today's refusal codes, most frequent first
+    total: int | None  #: unfinished deliveries at the last full hour; None if not counted
+    waiting: Sequence[tuple[str, int]]  #: ids and counts of the offices with the largest backlog
+    counted: datetime | None  #: the hour at which the backlog was counted
     closing: datetime  #: the last 17:00
-    left: int | None  #: unfinished deliveries then; None if nobody counted them
+    left: int | None  #: unfinished deliveries at ``closing``; None if not counted
     alarms: Sequence[AlarmRecord]
-    requests: Sequence[Request]  #: that wait for a second person
+    requests: Sequence[Request]  #: requests that wait for a second person's approval
 
 
 def overview(engine: sa.Engine, *, now: datetime, days: Workdays) -> Overview:
-    """Return the present state of the axis."""
+    """Return a summary of today's traffic, backlog, alarms and pending approvals."""
     today = now.astimezone(VIETNAM).replace(hour=0, minute=0, second=0, microsecond=0)
     closing = today.replace(hour=CLOSE.hour)
     if closing > now:
@@ -140,9 +140,9 @@ def hours_of(
     now: datetime,
     days: Workdays,
 ) -> list[HourOfDay]:
-    """Compare today's hours with an ordinary day.
+    """Compare today's hourly traffic with that of a typical day.
 
-    ``sums`` has the hour, the deliveries that came, and how many of them are confirmed.
+    Each item of ``sums`` holds an hour, its number of deliveries, and how many are confirmed.
     """
     local = now.astimezone(VIETNAM)
     today, is_working = local.date(), days.is_working(local.date())
@@ -152,17 +152,17 @@ def hours_of(
     came: dict[int, dict[date, int]] = {hour: {} for hour in range(24)}
     waiting: dict[int, dict[date, int]] = {hour: {} for hour in range(24)}
     for at, count, confirmed in sums:
-        place = at.astimezone(VIETNAM)
-        if place.date() == today:
-            hours[place.hour].came, hours[place.hour].confirmed = count, confirmed
-        elif days.is_working(place.date()) is is_working:
-            came[place.hour][place.date()] = count
+        local_time = at.astimezone(VIETNAM)
+        if local_time.date() == today:
+            hours[local_time.hour].came, hours[local_time.hour].confirmed = count, confirmed
+        elif days.is_working(local_time.date()) is is_working:
+            came[local_time.hour][local_time.date()] = count
     for row in left:
-        place = row.hour.astimezone(VIETNAM)
-        if place.date() == today:
-            hours[place.hour].left = row.waiting
-        elif days.is_working(place.date()) is is_working:
-            waiting[place.hour][place.date()] = row.waiting
+        local_time = row.hour.astimezone(VIETNAM)
+        if local_time.date() == today:
+            hours[local_time.hour].left = row.waiting
+        elif days.is_working(local_time.date()) is is_working:
+            waiting[local_time.hour][local_time.date()] = row.waiting
     known = {day for by_day in came.values() for day in by_day}
     for hour in hours:
         if len(known) >= _FEWEST:  # an hour without documents has no count
@@ -175,10 +175,10 @@ def hours_of(
 def traffic_between(
     engine: sa.Engine, since: datetime, until: datetime, *, offices: int
 ) -> tuple[list[Traffic], dict[str, dict[int, int]], list[Left]]:
-    """Return the daily traffic of a period, its backlog by office, and its hourly sums.
+    """Return the daily traffic, peak backlog by office and hourly total backlog of a period.
 
-    The backlog by office is the most of the last 14 days at each hour of the day, of the offices
-    that had the most.
+    The peak backlog is the maximum over the last 14 days for each hour of the day. It covers the
+    offices with the largest backlog.
     """
     recent = max(since, until - COMPARED)
     with transaction(engine) as connection:

@@ -1,1 +1,1 @@
-"""Trace a document: its complete history from the ledger, in plain language."""
+"""Describe the complete history of a document in plain language, based on the ledger."""

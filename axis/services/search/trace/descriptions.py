@@ -1,4 +1,4 @@
-"""Describe messages in a history with the texts of their type. Pure."""
+"""Describe the messages in a document history, using the labels of their message type."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Field:
 
 
 def in_lang(words: Words, lang: Lang) -> str:
-    """Return a text in a language."""
+    """Return the Vietnamese or English version of a bilingual text."""
     return words.vi if lang == "vi" else words.en
 
 
@@ -48,10 +48,10 @@ def message_title(message: MessageRecord, types: TypeRegistry, lang: Lang) -> st
     if rules is None:
         return message.step or message.type
     step = rules.steps.get(message.step or "")
-    told = in_lang(rules.name, lang)
+    title = in_lang(rules.name, lang)
     if step is not None:
-        told += f": {in_lang(step, lang)}"
-    return told + (f" ({message.revision})" if message.revision is not None else "")
+        title += f": {in_lang(step, lang)}"
+    return title + (f" ({message.revision})" if message.revision is not None else "")
 
 
 def kind_title(kind: str, types: TypeRegistry, lang: Lang) -> str:

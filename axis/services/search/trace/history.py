@@ -1,4 +1,4 @@
-"""Collect everything that the database has about one document."""
+"""Load the complete history of a document from the database."""
 
 from __future__ import annotations
 
@@ -42,9 +42,9 @@ from axis.store.requests import requests_among
 from axis.store.types import load_types
 from axis.trust.attachments import AttachmentReport
 
-#: Most packages in a history; longer chains of replacements are truncated.
+#: Maximum number of packages in a history; longer chains of replacements are truncated.
 MOST_PACKAGES: Final = 1000
-#: Most documents that are listed in an error about an ambiguous number.
+#: Maximum number of documents listed in an error about an ambiguous number.
 MOST_NAMED: Final = 20
 
 
@@ -59,15 +59,15 @@ class DocumentHistory:
     parts: Mapping[UUID, list[PackagePart]] = field(default_factory=dict)
     #: all attachments, with the results of their inspection
     attachments: Mapping[UUID, list[AttachmentReport]] = field(default_factory=dict)
-    #: messages of other types than edXML's own
+    #: messages of types other than edXML's own
     messages: Mapping[UUID, MessageRecord] = field(default_factory=dict)
-    #: business cases (stories) that the packages belong to
+    #: business cases that the packages belong to
     stories: Mapping[UUID, list[tuple[str, str]]] = field(default_factory=dict)
-    #: ids of the documents that they answer
+    #: ids of the documents that the packages answer
     answers: Mapping[UUID, tuple[str, ...]] = field(default_factory=dict)
     types: TypeRegistry = field(
         default_factory=TypeRegistry
-    )  #: message types of these packages and stories
+    )  #: message types of these packages and cases
 
 
 def gather(
@@ -75,12 +75,13 @@ def gather(
 ) -> DocumentHistory:
     """Return the history of a document by package id, DocumentId or number/notation.
 
-    With ``party``, a number first means a document that this office sent or received. With
-    ``stories``, all messages of one dossier, reporting period or task are included, and can be
-    found by its key. This is for operators only, because it also shows documents of other offices.
+    With ``party``, a number refers first to a document that this office sent or received. With
+    ``stories``, all messages of the same case (a dossier, reporting period or task) are included,
+    and can be found by the case key. That option is for operators only, because it also shows
+    documents of other offices.
 
     Raises:
-        AxisError: ``document.unknown``: nothing goes by this name.
+        AxisError: ``document.unknown``: no document has this name.
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
@@ -94,9 +95,9 @@ def gather(
         family = _family(connection, named, stories=stories)
         packages = sorted(family.values(), key=lambda p: (p.decided_at, p.received_at, str(p.id)))
         ids = [package.id for package in packages]
-        belonging = stories_of(connection, ids)
+        cases = stories_of(connection, ids)
         kinds = {package.kind for package in packages if package.kind}
-        kinds |= {kind for package_stories in belonging.values() for kind, _ in package_stories}
+        kinds |= {kind for package_cases in cases.values() for kind, _ in package_cases}
         return DocumentHistory(
             packages=tuple(packages),
             deliveries=tuple(deliveries_of(connection, ids)),
@@ -104,35 +105,35 @@ def gather(
             parts=parts_of_packages(connection, ids),
             attachments=list_attachments(connection, ids),
             messages=messages_by_id(connection, ids),
-            stories=belonging,
+            stories=cases,
             answers=answers_of(connection, ids),
             types=load_types(connection, only=kinds),
         )
 
 
 def gather_one(engine: sa.Engine, name: str, *, party: str | None = None) -> DocumentHistory:
-    """Return the history of the one document that goes by ``name``, for proof of what happened.
+    """Return the history of the single document that ``name`` identifies, for use as evidence.
 
     Args:
         engine: the database.
         name: package id, DocumentId or number/notation.
-        party: the office that asks; only documents that it sent or was sent are meant then.
+        party: the requesting office; only documents that it sent or received are considered.
 
     Raises:
-        AxisError: ``document.unknown``: nothing goes by this name.
+        AxisError: ``document.unknown``: no document has this name.
         AxisError: ``document.ambiguous``: several documents have this number.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    among = candidates(engine, name, party=party)
-    if len(among) > 1:
-        raise ambiguous(name, among)
+    matches = candidates(engine, name, party=party)
+    if len(matches) > 1:
+        raise ambiguous(name, matches)
     return gather(engine, name, party=party)
 
 
 def gather_package(
     engine: sa.Engine, package: Package, deliveries: Sequence[Delivery]
 ) -> DocumentHistory:
-    """Return what the sender may see of one package, without those that change it or it changes.
+    """Return the history of one package as its sender may see it, without related packages.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -181,12 +182,12 @@ _FAILURES: Final = {
 def visible_to(office_id: str | None, history: DocumentHistory, *, name: str) -> DocumentHistory:
     """Return the part of a document's history that an office may see.
 
-    An office sees everything about the packages that it sent but legal holds, and of received
-    packages only its own deliveries.
+    An office sees everything except legal holds for the packages that it sent. For packages that it
+    received, it sees only its own deliveries.
 
     Raises:
-        AxisError: ``document.unknown``: the office may see none of it; the error has only the
-            ``name`` that was asked for, as for a document that does not exist.
+        AxisError: ``document.unknown``: the office may see none of the history. The error contains
+            only the requested ``name``, as for a document that does not exist.
     """
     sent = {package.id for package in history.packages if package.sender_office == office_id}
     deliveries = tuple(
@@ -213,7 +214,7 @@ def visible_to(office_id: str | None, history: DocumentHistory, *, name: str) ->
 
 
 def office_names(engine: sa.Engine, codes: Collection[str], *, at: datetime) -> Mapping[str, str]:
-    """Return code → name of the office at the time ``at``; unknown codes are left out.
+    """Return the names of offices at the time ``at``, by code, omitting unknown codes.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -222,19 +223,20 @@ def office_names(engine: sa.Engine, codes: Collection[str], *, at: datetime) -> 
         return names_of(connection, codes, at=at)
 
 
-def ambiguous(name: str, among: Sequence[Package]) -> AxisError:
-    """Return the refusal to choose, which names the newest of the documents."""
-    ids = "; ".join(str(package.document_id) for package in among[-MOST_NAMED:])
-    return AxisError("document.ambiguous", name=name, count=len(among), candidates=ids)
+def ambiguous(name: str, matches: Sequence[Package]) -> AxisError:
+    """Return the error for an ambiguous document number, listing the newest matches."""
+    ids = "; ".join(str(package.document_id) for package in matches[-MOST_NAMED:])
+    return AxisError("document.ambiguous", name=name, count=len(matches), candidates=ids)
 
 
 def candidates(
     engine: sa.Engine, name: str, *, party: str | None = None, stories: bool = False
 ) -> list[Package]:
-    """Return the accepted documents that a number/notation means: one, or several to choose from.
+    """Return the accepted documents that match a number/notation.
 
-    Documents that replace or change one another are one. A DocumentId or an id is never ambiguous;
-    nothing is returned for them. ``party``: see :func:`gather_one`; ``stories``: :func:`gather`.
+    Documents that replace or change one another count as one. A DocumentId or package id is never
+    ambiguous, so the result for it is empty. See :func:`gather_one` for ``party`` and
+    :func:`gather` for ``stories``.
     """
     signs = number_spellings(name)
     with transaction(engine) as connection:
@@ -254,7 +256,11 @@ def candidates(
 
 
 def shown_with(connection: sa.Connection, name: str) -> list[Package]:
-    """Return the packages that :func:`gather` shows for a name, with stories; none if unknown."""
+    """Return all packages in the history of a document, including its business cases.
+
+    These are the packages that :func:`gather` shows for the name. The list is empty if the name is
+    unknown.
+    """
     named = packages_called(connection, name.strip())
     named += _belonging(connection, name.strip(), named)
     return list(_family(connection, named, stories=True).values())
@@ -263,10 +269,10 @@ def shown_with(connection: sa.Connection, name: str) -> list[Package]:
 def _family(
     connection: sa.Connection, named: Iterable[Package], *, stories: bool = False
 ) -> dict[UUID, Package]:
-    """Return all packages of these documents, and of those that they change or that change them."""
+    """Return all packages of the given documents and of documents linked to them by changes."""
     family: dict[UUID, Package] = {}
     known_documents: set[str] = set()
-    known_stories: set[tuple[str, str]] = set()
+    known_cases: set[tuple[str, str]] = set()
     fresh = {package.id: package for package in named}
     while fresh and len(family) < MOST_PACKAGES:
         family |= fresh
@@ -282,12 +288,12 @@ def _family(
         }
         if stories:
             found = {
-                story
-                for package_stories in stories_of(connection, list(family)).values()
-                for story in package_stories
+                case
+                for package_cases in stories_of(connection, list(family)).values()
+                for case in package_cases
             }
-            related |= set(packages_in(connection, found - known_stories, limit=MOST_PACKAGES))
-            known_stories |= found
+            related |= set(packages_in(connection, found - known_cases, limit=MOST_PACKAGES))
+            known_cases |= found
         records = [
             package_by_id(connection, package_id) for package_id in sorted(related - family.keys())
         ]
@@ -296,7 +302,7 @@ def _family(
 
 
 def _belonging(connection: sa.Connection, key: str, named: Iterable[Package]) -> list[Package]:
-    """Return what belongs to the stories that go by a key, beyond what was found by name."""
+    """Return the packages of the cases with a given key, except those already found by name."""
     ids = set(packages_in(connection, stories_named(connection, key), limit=MOST_PACKAGES))
     return list(packages_by_id(connection, ids - {package.id for package in named}).values())
 
@@ -304,7 +310,7 @@ def _belonging(connection: sa.Connection, key: str, named: Iterable[Package]) ->
 def packages_called(
     connection: sa.Connection, name: str, party: str | None = None
 ) -> list[Package]:
-    """Return the package with an id, or those with a DocumentId or number/notation."""
+    """Return the packages that match a package id, DocumentId or number/notation."""
     try:
         package = package_by_id(connection, UUID(name))
     except ValueError:

@@ -1,4 +1,4 @@
-"""Summarise a package to thousands of offices: counts by state, and who has not confirmed."""
+"""Summarise the deliveries of a package with many receivers, counting them by state."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from axis.services.search.trace.timeline import Chapter
 #: Packages to more offices than this are summarised.
 TOLD_ONE_BY_ONE: Final = 12
 
-#: Most unconfirmed offices that are listed by name.
+#: Maximum number of unconfirmed offices that are listed by name.
 NAMED: Final = 20
 
 #: Names of the transport states, for officials.
@@ -51,14 +51,14 @@ def is_summed_up(chapter: Chapter) -> bool:
 
 def sum_up(chapter: Chapter, *, lang: Lang, name_of: Callable[[str], str]) -> Iterator[str]:
     """Yield lines with the number of deliveries in each state, then the unconfirmed receivers."""
-    which = 1 if lang == "vi" else 0
+    lang_index = 1 if lang == "vi" else 0
     total = len(chapter.deliveries)
     counts = Counter(delivery.state for delivery in chapter.deliveries)
-    parts = [f"{counts[state]} {STATES[state][which]}" for state in STATES if counts[state]]
-    yield f"{total} {('addressees', 'nơi nhận')[which]}: {', '.join(parts)}"
-    behind = [delivery for delivery in chapter.deliveries if delivery.state is not State.CONFIRMED]
-    for delivery in behind[:NAMED]:
-        yield f"  {name_of(delivery.address)}: {STATES[delivery.state][which]}"
-    if len(behind) > NAMED:
-        rest = len(behind) - NAMED
-        yield f"  … {('and', 'và')[which]} {rest} {('more', 'nơi khác')[which]}"
+    parts = [f"{counts[state]} {STATES[state][lang_index]}" for state in STATES if counts[state]]
+    yield f"{total} {('addressees', 'nơi nhận')[lang_index]}: {', '.join(parts)}"
+    unconfirmed = [delivery for delivery in chapter.deliveries if delivery.state is not State.CONFIRMED]
+    for delivery in unconfirmed[:NAMED]:
+        yield f"  {name_of(delivery.address)}: {STATES[delivery.state][lang_index]}"
+    if len(unconfirmed) > NAMED:
+        rest = len(unconfirmed) - NAMED
+        yield f"  … {('and', 'và')[lang_index]} {rest} {('more', 'nơi khác')[lang_index]}"

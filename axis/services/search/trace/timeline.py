@@ -1,4 +1,4 @@
-"""Convert the history of a document into lines of text, in English or Vietnamese. Pure."""
+"""Convert the history of a document into lines of text, in English or Vietnamese."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ SENTENCES: Final[Mapping[Event, tuple[str, str]]] = {
     Event.LEGAL_HOLD_LIFTED: ("no longer to be kept: {why}", "bỏ yêu cầu lưu giữ: {why}"),
 }
 
-#: What a reminder says, by its reason.
+#: Texts of the reminders, by reason.
 REMINDERS: Final[Mapping[str, tuple[str, str]]] = {
     "due-soon": ("an answer is due soon at {to}", "sắp đến hạn trả lời tại {to}"),
     "late-remind": ("late at {to}", "quá hạn tại {to}"),
@@ -122,7 +122,7 @@ KINDS: Final[Mapping[str, tuple[str, str]]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Line:
-    """One event in the history."""
+    """One event in the timeline of a package."""
 
     at: datetime
     event: str  #: last part of the event's URI
@@ -135,7 +135,7 @@ class Line:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Chapter:
-    """The history of one package."""
+    """The timeline of one package, with its deliveries and attachments."""
 
     package: Package
     title: str
@@ -156,7 +156,7 @@ def tell(
     lang: Lang,
     name_of: Callable[[str], str],
 ) -> tuple[Chapter, ...]:
-    """Return the history of each package, in chronological order.
+    """Return the timeline of each package in a document history, in chronological order.
 
     Args:
         history: the stored data.
@@ -199,17 +199,17 @@ def _line(
     leaf = parse_leaf(entry.leaf)
     values = open_entry(entry.leaf, entry.salt, entry.opening)
     event = Event(leaf.event)
-    which = 1 if lang == "vi" else 0
+    lang_index = 1 if lang == "vi" else 0
     sender, to = values.get("from"), values.get("to")
     status = leaf.status or ""
     sentence = SENTENCES.get(event, (event.name.lower(),) * 2)
-    template = _BY_REASON.get(leaf.reason or "", sentence)[which]
+    template = _BY_REASON.get(leaf.reason or "", sentence)[lang_index]
     text = template.format(
         by=name_of(sender) if sender else values.get("system", "–"),
         to=name_of(to) if to else "–",
-        status=STATUSES.get(status, (status, status))[which],
+        status=STATUSES.get(status, (status, status))[lang_index],
         served=name_of(values["served"]) if "served" in values else "–",
-        kind=_kind(leaf, which),
+        kind=_kind(leaf, lang_index),
         why=_why(leaf.reason or None, packages.get(entry.package_id), lang) + _by_hand(values),
     )
     return Line(
@@ -229,13 +229,13 @@ def _why(reason: str | None, package: Package | None, lang: Lang) -> str:
     return reason_in_words(reason or "", lang)
 
 
-def _kind(leaf: Leaf, which: int) -> str:
+def _kind(leaf: Leaf, lang_index: int) -> str:
     kind = str(leaf.facts.get("kind", "")) if leaf.facts else ""
-    return KINDS.get(kind, (kind, kind))[which]
+    return KINDS.get(kind, (kind, kind))[lang_index]
 
 
 def _by_hand(values: Mapping[str, str]) -> str:
-    """Return who caused the event manually and why, if anyone did."""
+    """Return a text naming the actor and reason of a manual event, or an empty string."""
     if "why" not in values:
         return ""
     who = values.get("who", values.get("system", "–"))
@@ -246,15 +246,15 @@ def _title(package: Package, history: DocumentHistory, lang: Lang) -> str:
     message = history.messages.get(package.id)
     if message is not None:
         return message_title(message, history.types, lang)
-    which = 1 if lang == "vi" else 0
+    lang_index = 1 if lang == "vi" else 0
     if package.status_code is not None:
         code = package.status_code
-        return f"{('status', 'trạng thái')[which]} {STATUSES.get(code, (code, code))[which]}"
+        return f"{('status', 'trạng thái')[lang_index]} {STATUSES.get(code, (code, code))[lang_index]}"
     if package.business_type is not None:
-        return BUSINESS[package.business_type][which]
+        return BUSINESS[package.business_type][lang_index]
     if package.kind is not None:  # refused packages are stored without their action
         return kind_title(package.kind, history.types, lang)
-    return ("package that could not be read", "gói tin không đọc được")[which]
+    return ("package that could not be read", "gói tin không đọc được")[lang_index]
 
 
 def _fields(package: Package, history: DocumentHistory, lang: Lang) -> tuple[Field, ...]:

@@ -22,7 +22,7 @@ from axis.store.systems import healths, last_calls, systems_named
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Lateness:
-    """How many deliveries are not confirmed in time, and when the first one is due."""
+    """The number of overdue deliveries and the earliest confirmation deadline."""
 
     late: int
     due_at: datetime
@@ -31,7 +31,7 @@ class Lateness:
 def lateness(
     deliveries: Iterable[Delivery], settings: Settings, *, now: datetime
 ) -> Lateness | None:
-    """Return how late the deliveries are that may still be confirmed; None if there are none."""
+    """Return the overdue count and earliest deadline of open deliveries, or None if none exist."""
     express = timedelta(minutes=settings.clock.late_express_minutes)
     days = Workdays.of(settings.workdays)
     due = [

@@ -1,6 +1,6 @@
-"""Explain why a receiver does not have a document yet, and who must act. Pure.
+"""Explain why a receiver does not have a document yet, and which party must act.
 
-For a delivery that is held, parked or ended, the cause is stored. For one in progress, it is
+The cause is stored for a delivery that is held, parked or ended. For a delivery in progress, it is
 derived from the delivery's state and from the health of the receiving system.
 """
 
@@ -26,7 +26,7 @@ class Why:
     """The explanation of a delivery's state."""
 
     text: str
-    owner: Owner  #: who must act
+    owner: Owner  #: the party that must act
     next: str  #: what happens automatically, or what the owner can do
 
 
@@ -146,16 +146,16 @@ def _under_way(delivery: Delivery, system: System | None, health: Health | None)
 
 
 def _refused_there(refused: RefusedThere, name: str, lang: Lang) -> Why:
-    """Explain a package that another axis refused, and may accept after a correction."""
-    said = f"{refused.title} ({refused.code})"
+    """Explain that a peer axis refused a package, which it may accept after a correction."""
+    reason = f"{refused.title} ({refused.code})"
     if lang == "vi":
         return Why(
-            text=f"trục {name} chưa nhận: {said}",
+            text=f"trục {name} chưa nhận: {reason}",
             owner=Owner.OPERATOR,
             next=f"{refused.hint}; trục tự gửi lại cùng gói tin",
         )
     return Why(
-        text=f"the axis {name} has not taken it: {said}",
+        text=f"the axis {name} has not taken it: {reason}",
         owner=Owner.OPERATOR,
         next=f"{refused.hint}; the same package is sent again by itself",
     )

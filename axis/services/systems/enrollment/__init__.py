@@ -1,4 +1,4 @@
-"""Enrol new offices: with a one-time code, a key of their own, and a person's approval.
+"""Enroll new offices with a one-time code, their own key and an operator's approval.
 
 An operator creates a bundle with a code for one office. The office's agent creates a key and sends
 a request with the code; operator and office compare the key's fingerprint over the telephone. After

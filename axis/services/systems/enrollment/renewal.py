@@ -1,8 +1,8 @@
-"""Renew the token and the certificate of an enrolled office before they end.
+"""Renew the token and the certificate of an enrolled office before they expire.
 
-The office proves its token and the key that it enrolled with, and names the digest of its next
-token. Repeating a call is idempotent; the former token stays valid for an hour, in which the office
-can repeat a call whose response was lost. A token that somebody has revoked renews nothing.
+The office proves that it holds its token and the key that it enrolled with, and sends the digest of
+its next token. Renewal is idempotent. The former token stays valid for an hour, so that the office
+can repeat a request whose response was lost. A revoked token cannot be renewed.
 """
 
 from __future__ import annotations
@@ -30,16 +30,16 @@ from axis.trust.access.values import Term, Token
 from axis.trust.certificates import Certificate, read_der
 from axis.trust.registry import CertificateState
 
-#: How long the former token is valid beside the new one.
+#: How long the former token stays valid alongside the new token.
 OVERLAP: Final = timedelta(hours=1)
-#: Renewed is what has less than this share of its time left.
+#: A credential is renewed when less than its lifetime divided by this number remains.
 _SHARE: Final = 3
 
 
 class Renewed(NamedTuple):
-    """The credentials that an office uses from now on."""
+    """The credentials that an office uses after a renewal."""
 
-    is_new: bool  #: whether the token that the office named counts; otherwise the present one does
+    is_new: bool  #: True if the new token is valid; False if the current token stays in use
     certificate: Certificate
 
 
@@ -52,7 +52,7 @@ def renew(
     token_days: int,
     certify: Callable[[Certificate, str], Certificate | None],
 ) -> Renewed:
-    """Renew what an office's agent authenticates and signs with, if it ends soon.
+    """Renew the token and signing certificate of an office's agent if they expire soon.
 
     Args:
         engine: the database.
@@ -60,15 +60,15 @@ def renew(
         read: parses the request; it is called only if the token is correct.
         now: the current time.
         token_days: how long the new token is valid.
-        certify: returns a new certificate in place of this one, for an office's code; None if
-            there is no authority that may.
+        certify: takes a certificate and an office code, and returns a replacement certificate, or
+            None if no authority may issue it.
 
     Raises:
         AxisError: the token is not valid now.
-        AxisError: ``enrollment.unknown``: it was not made by an enrolment.
+        AxisError: ``enrollment.unknown``: the token was not issued by an enrollment.
         AxisError: ``enrollment.request``: the request is not valid, or names no token.
         AxisError: ``enrollment.used``: the office enrolled with another key.
-        AxisError: ``enrollment.ended``: somebody has set an end to the token.
+        AxisError: ``enrollment.ended``: a revocation time has been set for the token.
     """
     presented = parse_token(text)
     with transaction(engine) as connection:
@@ -82,16 +82,16 @@ def renew(
             raise AxisError(
                 "access.system-stopped", system_id=token.system_id, state=state or "closed"
             )
-        asked = read()
-        if asked.token_digest is None:
+        request = read()
+        if request.token_digest is None:
             raise AxisError("enrollment.request", reason="it names no token")
         enrollment = enrollment_of_token(connection, token.id)
         if enrollment is None or enrollment.certificate_der is None:
             raise AxisError("enrollment.unknown")
-        if enrollment.spki != asked.spki:
+        if enrollment.spki != request.spki:
             raise AxisError("enrollment.used")
         is_new = _renew_token(
-            connection, enrollment, token, asked.token_digest, now=now, days=token_days
+            connection, enrollment, token, request.token_digest, now=now, days=token_days
         )
         certificate = _renew_certificate(connection, enrollment, certify, now=now)
     return Renewed(is_new, certificate)
@@ -107,11 +107,11 @@ def _renew_token(
     days: int,
 ) -> bool:
     if enrollment.token_id == id_of(digest):
-        return True  # an earlier call did it
+        return True  # an earlier request already renewed the token
     if enrollment.token_id != token.id:
         raise AxisError("enrollment.used")  # it was renewed with another secret
     if token.term.revoked_at is not None:
-        raise AxisError("enrollment.ended")  # somebody has set its end, to replace it
+        raise AxisError("enrollment.ended")  # the token is being revoked so that it can be replaced
     if not _ends_soon(token.term.created_at, token.term.until, now):
         return False
     term = Term(created_at=now, expires_at=now + timedelta(days=days))
@@ -129,7 +129,7 @@ def _renew_certificate(
     *,
     now: datetime,
 ) -> Certificate:
-    """Return the certificate of the office's key that is valid longest, made now if need be."""
+    """Return the longest-valid certificate for an office's key, issuing a new one if needed."""
     first = read_der(enrollment.certificate_der or b"")
     office_id = enrollment.office_id or _office_id(connection, enrollment.office_code, now)
     known = [
@@ -149,12 +149,12 @@ def _renew_certificate(
     is_key_revoked = any(certificate.revoked_at is not None for certificate in known)
     if is_key_revoked or not _ends_soon(newest.not_before, newest.not_after, now):
         return newest
-    made = certify(newest, enrollment.office_code)
-    if made is None:
+    issued = certify(newest, enrollment.office_code)
+    if issued is None:
         return newest
-    register_certificate(connection, made, at=now)
-    bind_certificate(connection, made.sha256, office_id, valid_from=now)
-    return made
+    register_certificate(connection, issued, at=now)
+    bind_certificate(connection, issued.sha256, office_id, valid_from=now)
+    return issued
 
 
 def _office_id(connection: sa.Connection, code: str, now: datetime) -> str:

@@ -1,8 +1,8 @@
-"""Create and parse one-time codes, and verify enrolment requests; pure functions.
+"""Create and parse one-time codes, and verify enrollment requests.
 
-A request names a public key: by a certificate request (PKCS#10), or by a certificate that the
-office has already. Its proof is a signature by that key over the code and the time, so that nobody
-can collect anything with only the code or an old request.
+A request identifies a public key by a certificate request (PKCS#10) or by a certificate that the
+office already has. Its proof is a signature by that key over the code and the time, so the code
+alone or an old request is not enough to collect credentials.
 """
 
 from __future__ import annotations
@@ -32,26 +32,29 @@ SKEW: Final = timedelta(minutes=10)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ValidRequest:
-    """A valid request, whose sender holds the private key."""
+    """An enrollment request whose sender has proved that it holds the private key."""
 
     spki: bytes  #: the public key, DER
-    token_digest: bytes | None  #: of the secret that the office made; None: the axis makes one
+    token_digest: bytes | None  #: digest of the office's own token; None if the axis creates it
     certificate: Certificate | None
     request_pem: str | None
 
 
 def mint_code() -> Minted:
-    """Return a new code of 192 random bits; its text is only in the bundle."""
+    """Generate a one-time enrollment code with 192 random bits.
+
+    The text of the code is kept only in the enrollment bundle.
+    """
     code_id = secrets.token_hex(6)
     secret = secrets.token_urlsafe(24)
     return Minted(code_id, f"axe_{code_id}_{secret}", hashlib.sha256(secret.encode()).digest())
 
 
 def parse_code(text: str) -> Presented:
-    """Parse a code.
+    """Parse a one-time enrollment code into its id and the digest of its secret.
 
     Raises:
-        AxisError: ``enrollment.unknown``: it is malformed.
+        AxisError: ``enrollment.unknown``: the code is malformed.
     """
     found = _CODE.fullmatch(text)
     if found is None:
@@ -60,13 +63,16 @@ def parse_code(text: str) -> Presented:
 
 
 def fingerprint_of(spki: bytes) -> str:
-    """Return a key's fingerprint to compare over the telephone: 20 hex digits of its SHA-256."""
+    """Return a key fingerprint of 20 SHA-256 hex digits, for comparison over the telephone."""
     digits = hashlib.sha256(spki).hexdigest()[:20]
     return "-".join(digits[at : at + 4] for at in range(0, 20, 4))
 
 
 def statement(code: str, at: str, token_sha256: str = "") -> bytes:
-    """Return the bytes that the proof signs; without a token's digest in the form of old agents."""
+    """Return the bytes that the proof in an enrollment request signs.
+
+    Without a token digest, the format is that of older agents.
+    """
     if token_sha256:
         return f"axis enrolment v2\n{code}\n{at}\n{token_sha256}\n".encode()
     return f"axis enrolment v1\n{code}\n{at}\n".encode()
@@ -83,32 +89,32 @@ def read_request(
     token_sha256: str = "",
     now: datetime,
 ) -> ValidRequest:
-    """Return the request, after verifying that its sender holds the private key.
+    """Parse an enrollment request and verify that its sender holds the private key.
 
     Args:
         code: the one-time code, or the token to renew.
         at: when the proof was made, ISO 8601.
         proof: Base64 of the signature over :func:`statement`.
-        algorithm: the URI of its method, as XML Signature names it.
+        algorithm: the XML Signature URI of the signature method.
         request: a certificate request (PEM), or None with a certificate.
         certificate: a certificate (PEM), or None with a request.
         token_sha256: SHA-256 (hex) of the secret part of the token that the office made.
         now: the current time.
 
     Raises:
-        AxisError: ``enrollment.request``: it is malformed or too old, or the proof is not the
-            key's.
+        AxisError: ``enrollment.request``: the request is malformed or too old, or the proof was not
+            made with the key.
         AxisError: the certificate cannot be used.
     """
     try:
-        made = datetime.fromisoformat(at)
+        signed_at = datetime.fromisoformat(at)
         value = base64.b64decode(proof, validate=True)
         token_digest = _digest(token_sha256) if token_sha256 else None
     except (ValueError, binascii.Error) as error:
         raise AxisError(
             "enrollment.request", reason="time, proof or digest cannot be read"
         ) from error
-    if made.tzinfo is None or abs(made - now) > SKEW:
+    if signed_at.tzinfo is None or abs(signed_at - now) > SKEW:
         raise AxisError(
             "enrollment.request", reason=f"it was made at {at}, and now it is {now.isoformat()}"
         )

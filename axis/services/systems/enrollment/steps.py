@@ -1,9 +1,9 @@
-"""The steps of an enrolment: offered, requested, approved or rejected, collected.
+"""Offer, request, approve, reject and complete the enrollment of an office.
 
-Each step is one transaction and idempotent, so that it can be repeated when a response was lost.
-The office makes the secret of its token and sends only its digest: calls that are repeated, or that
-overtake each other, mean the same token. Agents of earlier versions get a token from the axis, and
-a new one each time they collect it.
+Each step is one idempotent transaction, so that it can be repeated when a response was lost. The
+office generates the secret of its token and sends only the digest. Repeated or reordered requests
+therefore refer to the same token. Agents of earlier versions get a token from the axis, and a new
+token each time they collect it.
 """
 
 from __future__ import annotations
@@ -42,10 +42,10 @@ from axis.trust.path import check_usage
 
 
 class Collected(NamedTuple):
-    """What an approved office receives."""
+    """The certificate and token that an office receives after its enrollment is approved."""
 
     certificate_der: bytes
-    token: str  #: shown only once; empty: the office made it
+    token: str  #: shown only once; empty if the office generated the token
 
 
 def offer(
@@ -57,7 +57,7 @@ def offer(
     now: datetime,
     days: int,
 ) -> Minted:
-    """Return a one-time code for an office, valid for a number of days.
+    """Create a one-time enrollment code for an office, valid for a number of days.
 
     Raises:
         OfficeUnknownError: there is no such office now.
@@ -86,7 +86,7 @@ def offer(
 
 
 def list_enrollments(engine: sa.Engine) -> list[Enrollment]:
-    """Return all enrolments, the newest first."""
+    """Return all enrollments, newest first."""
     with transaction(engine) as connection:
         return all_enrollments(connection)
 
@@ -99,7 +99,7 @@ def submit_request(
     now: datetime,
     token_days: int,
 ) -> Enrollment | Collected:
-    """Store an office's request, or return its certificate and token if it was approved.
+    """Store an office's enrollment request, or return its credentials if it was approved.
 
     ``read`` parses the request; it is called only if the one-time code is correct.
 
@@ -108,12 +108,12 @@ def submit_request(
         AxisError: ``enrollment.request``: the request is not valid.
         AxisError: ``enrollment.used``: another key has used the code.
         AxisError: ``enrollment.rejected``: the request was rejected.
-        AxisError: ``enrollment.ended``: somebody has revoked its token.
+        AxisError: ``enrollment.ended``: the token of the enrollment was revoked.
     """
     presented = parse_code(code)
     with transaction(engine) as connection:
         found = enrollment_by_id(connection, presented.id)
-        # Compare even if there is no such enrolment, so that the response time does not reveal it.
+        # Compare even if there is no such enrollment, so that the response time does not reveal it.
         expected = found.digest if found is not None else bytes(32)
         is_right = hmac.compare_digest(expected, presented.digest)
         if not is_right or found is None or now >= _ends_at(found):
@@ -151,10 +151,10 @@ def _record_token(
     now: datetime,
     lasts: timedelta,
 ) -> str:
-    """Record the token of an approved agent, and revoke an earlier one.
+    """Store the token of an approved agent, and revoke its previous token.
 
-    ``digest`` is that of a token that the agent made; without one a token is made here, and its
-    text is returned, else "".
+    ``digest`` is the digest of a token that the agent generated, and the result is then "". If it
+    is None, a token is generated here and its text is returned.
     """
     before = find_token(connection, enrollment.token_id) if enrollment.token_id else None
     if before is not None and before.term.revoked_at is not None:
@@ -179,7 +179,7 @@ def _record_token(
 
 
 def add_agent_token(connection: sa.Connection, token: Token) -> None:
-    """Record a token of an agent.
+    """Store the access token of an office's agent.
 
     Raises:
         AxisError: ``enrollment.request``: its digest collides with that of another token.
@@ -198,13 +198,14 @@ def approve(
     by: str,
     now: datetime,
 ) -> Enrollment:
-    """Approve an office's request: register and bind its certificate, and connect its system.
+    """Approve an enrollment, register and bind the office's certificate, and connect its system.
 
-    The office has read out the fingerprint. ``certify`` issues a certificate if it has none.
+    ``fingerprint`` is the key fingerprint that the office has read out. ``certify`` issues a
+    certificate if the office has none.
 
     Raises:
         AxisError: ``enrollment.state``: there is no request yet, or it was decided before.
-        AxisError: ``enrollment.fingerprint``: the fingerprint is another key's.
+        AxisError: ``enrollment.fingerprint``: the fingerprint belongs to another key.
         AxisError: ``enrollment.certificate``: there is no certificate for this key.
         AxisError: ``enrollment.system``: its system acts for another office.
         OfficeUnknownError: the office no longer exists, or its code has passed to another one.
@@ -271,12 +272,12 @@ def approve(
 def reject(
     engine: sa.Engine, enrollment_id: str, *, why: str, by: str, now: datetime
 ) -> Certificate | None:
-    """End an enrolment in whatever state it is, and its token with it.
+    """Reject an enrollment in any state, and revoke its tokens.
 
     Return the certificate with which the office can still sign, if it was approved before.
 
     Raises:
-        AxisError: ``enrollment.unknown``: there is no such enrolment.
+        AxisError: ``enrollment.unknown``: there is no such enrollment.
     """
     with transaction(engine) as connection:
         found = enrollment_by_id(connection, enrollment_id)
@@ -294,7 +295,7 @@ def reject(
 
 
 def earlier_agents(engine: sa.Engine, approved: Enrollment, *, now: datetime) -> list[Enrollment]:
-    """Return the other enrolments for the system of an approved one whose tokens still count."""
+    """Return the other enrollments of the same system that still have a valid token."""
     with transaction(engine) as connection:
         return [
             enrollment
@@ -308,21 +309,22 @@ def earlier_agents(engine: sa.Engine, approved: Enrollment, *, now: datetime) ->
 
 
 def _ends_at(enrollment: Enrollment) -> datetime:
-    """Return when the code ends; an approval gives the office as long again to collect."""
+    """Return when an enrollment code expires; an approval restarts its validity period."""
     if enrollment.state not in {"approved", "collected"} or enrollment.decided_at is None:
         return enrollment.expires_at
-    lasts = enrollment.expires_at - enrollment.created_at
-    return max(enrollment.expires_at, enrollment.decided_at + lasts)
+    lifetime = enrollment.expires_at - enrollment.created_at
+    return max(enrollment.expires_at, enrollment.decided_at + lifetime)
 
 
 def _demand_no_other(
     directory: Directory, system_id: str, office: Office, now: datetime
 ) -> list[Office]:
-    """Return the offices that a system acts for, which are this one or none.
+    """Check that a system acts for no other office, and return the offices it acts for.
 
     Raises:
-        AxisError: ``enrollment.system``: it acts for another one, or did or will and not for this
-            one. The agent of this one would receive the other's documents.
+        AxisError: ``enrollment.system``: the system acts for another office, or did or will do so
+            without acting for this office now. This office's agent would receive the other office's
+            documents.
     """
     acts_for = [
         found for found in directory.offices_of(system_id, now) if found.state is not State.CLOSED

@@ -1,1 +1,4 @@
-"""Keys, signatures and requests of webhooks; :mod:`axis.workers.webhooks` sends them."""
+"""Manage webhook endpoints, and build, sign and send webhook requests.
+
+The worker that sends the requests is :mod:`axis.workers.webhooks`.
+"""

@@ -1,4 +1,4 @@
-"""Sets, shows and removes the webhooks of systems, and repeats their notifications."""
+"""Set, show and remove the webhooks of systems, and repeat their notifications."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def find_webhook(engine: sa.Engine, system_id: str) -> Webhook:
     """Return the webhook of a system.
 
     Raises:
-        AxisError: ``webhook.unknown``: it has none.
+        AxisError: ``webhook.unknown``: the system has no webhook.
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
@@ -58,10 +58,10 @@ def find_webhook(engine: sa.Engine, system_id: str) -> Webhook:
 
 
 def show_webhook(engine: sa.Engine, system_id: str) -> tuple[Webhook, Pushes, Health | None]:
-    """Return the webhook of a system, its notifications, and its health if the last one failed.
+    """Return the webhook of a system, its notifications, and its health after a failure.
 
     Raises:
-        AxisError: ``webhook.unknown``: it has none.
+        AxisError: ``webhook.unknown``: the system has no webhook.
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
@@ -82,7 +82,8 @@ def repeat_notifications(
 ) -> int:
     """Notify a system again of the deliveries that it has not confirmed; return how many.
 
-    With ``since``, of those that were routed from then on; with ``delivery_ids``, only of these.
+    ``since`` selects the deliveries routed from that time on, and ``delivery_ids`` selects
+    individual deliveries.
 
     Raises:
         AxisError: ``webhook.unknown``: the system has no webhook.
@@ -93,13 +94,13 @@ def repeat_notifications(
         count = webhooks.replay_pushes(
             connection, system_id, at=now, since=since, delivery_ids=delivery_ids
         )
-        # Whoever asks for this says that the endpoint works again: end its back-off.
+        # A request to repeat implies that the endpoint works again, so end its back-off.
         webhooks.recover_webhook(connection, system_id)
     return count
 
 
 def remove_webhook(engine: sa.Engine, system_id: str) -> bool:
-    """Remove the webhook of a system; return whether it had one. Its deliveries go on waiting.
+    """Remove the webhook of a system, leaving its deliveries pending; return whether it existed.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.

@@ -1,4 +1,4 @@
-"""Creates and reads the key that signs webhook notices; it is used for nothing else."""
+"""Create and read the dedicated key that signs webhook notifications."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from axis.services.installation.key_files import read_key_file, write_key_file
 
 
 def make_courier_key(path: Path) -> None:
-    """Create a new key (Ed25519, PEM) that only its owner can read.
+    """Create the Ed25519 webhook signing key as a PEM file that only its owner can read.
 
     Raises:
         AxisError: ``ledger.key-exists``: the file exists already, and receivers know its public
@@ -31,12 +31,12 @@ def make_courier_key(path: Path) -> None:
 
 
 def read_courier_key(path: Path) -> Ed25519PrivateKey:
-    """Return the key.
+    """Read the private key that signs webhook notifications.
 
     Raises:
         AxisError: ``ledger.key-unreadable``: the file cannot be read.
-        AxisError: ``ledger.key-open``: other users can read it, too.
-        AxisError: ``notary.key``: it contains no Ed25519 key.
+        AxisError: ``ledger.key-open``: other users can read the file.
+        AxisError: ``notary.key``: the file contains no Ed25519 key.
     """
     try:
         key = load_pem_private_key(read_key_file(path), password=None)
@@ -48,5 +48,5 @@ def read_courier_key(path: Path) -> Ed25519PrivateKey:
 
 
 def public_pem(key: Ed25519PublicKey) -> str:
-    """Return the public key as PEM, for receivers to verify notices."""
+    """Return a public key as PEM, with which receivers verify webhook notifications."""
     return key.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()

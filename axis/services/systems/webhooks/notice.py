@@ -1,7 +1,8 @@
-"""Builds webhook notices and signs them (RFC 9421). Pure.
+"""Build webhook notifications and sign them as specified in RFC 9421.
 
-The signature covers the method, the URL, the digest of the body and its content type, with the time
-of signing and the id of the notice as nonce. The Ed25519 key is used for nothing else.
+The signature covers the method, the URL, the digest of the body and its content type. It includes
+the time of signing, and the id of the notification as nonce. The Ed25519 key is used for nothing
+else.
 """
 
 from __future__ import annotations
@@ -19,7 +20,8 @@ from http_message_signatures.algorithms import ED25519
 
 from axis.delivery.values import ListedDelivery
 
-#: The ``tag`` that receivers must check, so that no other signature by the key passes as a notice.
+#: The ``tag`` that receivers must check, so that no other signature by the same key is mistaken for
+#: a notification.
 TAG: Final = "axis-notice"
 COVERED: Final = ("@method", "@target-uri", "content-digest", "content-type")
 VALID: Final = timedelta(minutes=5)
@@ -27,7 +29,10 @@ MEDIA_TYPE: Final = "application/json"
 
 
 class Named(msgspec.Struct, frozen=True, kw_only=True):
-    """A waiting delivery in a notice: enough to decide what to fetch first, without its content."""
+    """A summary of a pending delivery in a webhook notification.
+
+    It has no content, but enough data for the receiver to decide what to fetch first.
+    """
 
     delivery_id: UUID
     package_id: UUID
@@ -41,7 +46,7 @@ class Named(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Notice(msgspec.Struct, frozen=True, kw_only=True):
-    """The body of a webhook request; notices may be repeated and arrive in any order."""
+    """The body of a webhook request; notifications may be repeated and arrive in any order."""
 
     notice_id: UUID
     type: str  #: ``deliveries.waiting``, or ``test``
@@ -66,7 +71,7 @@ def key_id_of(public: bytes) -> str:
 
 
 def name_delivery(waiting: ListedDelivery) -> Named:
-    """Return a delivery in the form that notices list it."""
+    """Convert a pending delivery to its summary in a webhook notification."""
     delivery = waiting.delivery
     return Named(
         delivery_id=delivery.id,
@@ -82,7 +87,7 @@ def name_delivery(waiting: ListedDelivery) -> Named:
 
 
 def sign_notice(notice: Notice, url: str, key: Ed25519PrivateKey, *, now: datetime) -> Signed:
-    """Return the request that sends a notice to an endpoint, signed at ``now``."""
+    """Return the HTTP request that sends a webhook notification, signed at ``now``."""
     return sign_request(msgspec.json.encode(notice), url, key, now=now, nonce=notice.notice_id)
 
 
@@ -95,14 +100,14 @@ def sign_request(
     nonce: UUID,
     tag: str = TAG,
 ) -> Signed:
-    """Return the signed request that sends JSON to an endpoint; ``tag`` says what the JSON is."""
-    made = Signed(url=url, body=body)
-    made.headers = {"Content-Type": MEDIA_TYPE, "User-Agent": "axis-courier"}
+    """Return a signed request that posts JSON to an endpoint; ``tag`` names the payload type."""
+    request = Signed(url=url, body=body)
+    request.headers = {"Content-Type": MEDIA_TYPE, "User-Agent": "axis-courier"}
     key_id = key_id_of(key.public_key().public_bytes_raw())
     keys = MappingKeyResolver(public_keys={}, private_keys={key_id: key})
     signer = HTTPMessageSigner(signature_algorithm=ED25519, key_resolver=keys)
     signer.sign(
-        made,
+        request,
         key_id=key_id,
         created=now,
         expires=now + VALID,
@@ -110,6 +115,6 @@ def sign_request(
         label="axis",
         tag=tag,
         covered_component_ids=COVERED,
-        body=made.body,
+        body=request.body,
     )
-    return made
+    return request

@@ -1,4 +1,4 @@
-"""Sends HTTPS requests to allowed addresses only, without redirects, with limits on time and size.
+"""Send HTTPS requests to allowed addresses only, with time and size limits and no redirects.
 
 The host name is resolved once, each address is checked, and the connection goes to a checked
 address, so a later DNS answer cannot change the target. TLS is verified for the host name.
@@ -23,13 +23,13 @@ from axis.services.systems.webhooks.notice import Signed
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
 
 CONNECT_S: Final = 5.0
-#: At most this much of a response is read; only its status matters.
+#: Maximum number of response bytes that are read; only the status matters.
 ANSWER_BYTES: Final = 64 * 1024
 URL_MOST: Final = 2000
 
 
 def demand_url(url: str) -> str:
-    """Return the URL if its form is allowed for a webhook; its host name is not resolved.
+    """Check the syntax of a webhook URL and return it, without resolving its host name.
 
     Raises:
         AxisError: ``webhook.url``: the form is not allowed.
@@ -49,7 +49,7 @@ def demand_url(url: str) -> str:
 
 
 def is_allowed(address: str, allow: Sequence[Network]) -> bool:
-    """Tell whether requests may go to an IP address: it is public, or in an allowed network."""
+    """Return whether an IP address is public or belongs to an allowed network."""
     parsed = ipaddress.ip_address(address)
     mapped = getattr(parsed, "ipv4_mapped", None)
     ip = mapped or parsed
@@ -69,13 +69,13 @@ def networks_of(words: Iterable[str]) -> Sequence[Network]:
     """Parse the networks in the settings.
 
     Raises:
-        ValueError: one is not a network.
+        ValueError: an entry is not a valid network.
     """
     return [ipaddress.ip_network(word, strict=False) for word in words]
 
 
 class _Backend(httpcore.AsyncNetworkBackend):
-    """Opens connections only to addresses that were checked."""
+    """A network backend that connects only to allowed IP addresses."""
 
     def __init__(self, allow: Sequence[Network]) -> None:
         self._inner = httpcore.AnyIOBackend()
@@ -85,11 +85,11 @@ class _Backend(httpcore.AsyncNetworkBackend):
         self,
         host: str,
         port: int,
-        timeout: float | None = None,  # noqa: ASYNC109  the library's word
+        timeout: float | None = None,  # noqa: ASYNC109  name required by httpcore
         local_address: str | None = None,
         socket_options: Any = None,
     ) -> httpcore.AsyncNetworkStream:
-        """Open a connection.
+        """Resolve a host name, check its addresses, and open a TCP connection.
 
         Raises:
             AxisError: ``webhook.address``: the host name resolves to an address that is not
@@ -118,20 +118,20 @@ class _Backend(httpcore.AsyncNetworkBackend):
     async def connect_unix_socket(
         self,
         path: str,
-        timeout: float | None = None,  # noqa: ASYNC109  the library's word
+        timeout: float | None = None,  # noqa: ASYNC109  name required by httpcore
         socket_options: Any = None,
     ) -> httpcore.AsyncNetworkStream:
-        """Refuse: webhooks never use Unix sockets."""
+        """Refuse the connection, because webhooks never use Unix sockets."""
         del timeout, socket_options
         raise httpcore.ConnectError(path)
 
     async def sleep(self, seconds: float) -> None:
-        """Wait."""
+        """Sleep for the given number of seconds."""
         await asyncio.sleep(seconds)
 
 
 class Reach:
-    """Sends signed requests to endpoints over a pool of connections."""
+    """An HTTPS client that sends signed requests to webhook endpoints over a connection pool."""
 
     def __init__(self, *, allow: Iterable[str], timeout_s: float, ca: Path | None = None) -> None:
         """Create the connection pool.
@@ -158,7 +158,7 @@ class Reach:
         await self._pool.aclose()
 
     async def push(self, request: Signed) -> int:
-        """Send a request; return the HTTP status, which is 2xx.
+        """Send a signed request and return the HTTP status, which is always 2xx.
 
         Raises:
             AxisError: ``webhook.failed``: the endpoint did not accept it; redirects are not
@@ -179,8 +179,8 @@ class Reach:
             ):
                 status = int(response.status)
                 read = 0
-                async for piece in response.aiter_stream():
-                    read += len(piece)
+                async for chunk in response.aiter_stream():
+                    read += len(chunk)
                     if read > ANSWER_BYTES:
                         break
         except TimeoutError as error:
