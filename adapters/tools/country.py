@@ -1,4 +1,4 @@
-"""Sets up the offices of a private installation, their systems, certificates and credentials."""
+"""Set up the offices, systems, certificates and tokens of a test installation."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def build_country(
 def connect_systems(
     engine: sa.Engine, systems: Iterable[ConnectedSystem], *, now: datetime
 ) -> None:
-    """Add systems, and let each act for its offices."""
+    """Register systems and assign their offices to them."""
     for system in systems:
         connect_system(
             engine,
@@ -77,10 +77,10 @@ def issue_certificates(
     now: datetime,
     kind: KeyKind = KeyKind.RSA2048,
 ) -> dict[str, tuple[Path, Path]]:
-    """Create an authority with this name, and certificates that may sign for offices.
+    """Create a certificate authority and issue certificates that may sign for offices.
 
-    ``signing`` has the codes of the offices by the name in the certificate. Returns the PEM files
-    of each certificate and of its key.
+    ``signing`` maps the name in each certificate to the codes of its offices. The result contains
+    the PEM files of each certificate and its key.
     """
     init_authority(authority, now=now, name=name)
     files = {holder: issue_into(authority, name=holder, now=now, kind=kind) for holder in signing}
@@ -94,7 +94,7 @@ def issue_certificates(
 def bind_certificates(
     engine: sa.Engine, certificates: Iterable[tuple[Certificate, Iterable[str]]], *, now: datetime
 ) -> None:
-    """Register certificates, and let each sign for the offices with these codes."""
+    """Register certificates and authorise each to sign for the given offices."""
     with transaction(engine) as connection:
         directory = load_directory(connection)
         for certificate, codes in certificates:
@@ -106,12 +106,12 @@ def bind_certificates(
 
 
 def read_signer(certificate: Path, key: Path) -> Signer:
-    """Return the signer of two PEM files."""
+    """Create a signer from the PEM files of a certificate and its key."""
     return signer_of(load_key(key), read_one(certificate.read_bytes(), source=str(certificate)))
 
 
 def issue_tokens(engine: sa.Engine, settings: Settings, systems: Iterable[str]) -> dict[str, str]:
-    """Return for each system a token that allows everything."""
+    """Issue an API token with all scopes for each system."""
     now = datetime.now(UTC)
     return {
         system_id: issue_token(

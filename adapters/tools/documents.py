@@ -1,4 +1,4 @@
-"""Writes the documents and statuses that the offices of private installations send."""
+"""Build the documents and statuses that the offices of test installations send."""
 
 from __future__ import annotations
 

@@ -43,7 +43,10 @@ def sign_pdf(
     password: str | None = None,
     **options: Any,
 ) -> bytes:
-    """Add a visible signature as an incremental update; ``options`` go to pyHanko's metadata."""
+    """Add a visible signature to a PDF file as an incremental update.
+
+    ``options`` are passed to pyHanko's signature metadata.
+    """
     writer = IncrementalPdfFileWriter(io.BytesIO(pdf), strict=False)
     if password is not None:
         writer.encrypt(password)  # type: ignore[no-untyped-call]
@@ -68,7 +71,7 @@ def sign_pdf(
 
 
 def resave_pdf(pdf: bytes) -> bytes:
-    """Write a file again from its objects, as "Save as" does; this destroys its signatures."""
+    """Rewrite a PDF file from its objects, as "Save as" does, destroying its signatures."""
     written = io.BytesIO()
     copy_into_new_writer(PdfFileReader(io.BytesIO(pdf), strict=False)).write(written)  # type: ignore[no-untyped-call]
     return written.getvalue()

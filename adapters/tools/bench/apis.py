@@ -1,4 +1,4 @@
-"""Measures the HTTP API: complete round trips, idle long polls, and memory for large packages.
+"""Benchmark the HTTP API with round trips, idle long polls and large packages.
 
 A round trip submits a signed package and gets its verdict, lists the receiver's mailbox, fetches
 the bytes, compares them and confirms. Gateway, relay, notary, both servers and the load generator
@@ -31,7 +31,7 @@ LARGE_BYTES: Final = 50 * 1024 * 1024
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProtocolsBench:
-    """Parameters of a run."""
+    """The parameters of the HTTP API benchmark."""
 
     trips: int  #: round trips for each number of connections
     size_bytes: int  #: size of the attachment after Base64 encoding
@@ -43,7 +43,7 @@ class ProtocolsBench:
 
 @dataclass(slots=True)
 class Times:
-    """Durations of each step, in seconds, and the number of failed round trips."""
+    """The duration of each round-trip step, in seconds, and the number of failures."""
 
     submit: list[float] = field(default_factory=list)
     poll: list[float] = field(default_factory=list)
@@ -56,16 +56,18 @@ class Times:
 def run(
     bench: ProtocolsBench, where: Servers, home: Path, say: Callable[..., None]
 ) -> dict[str, Any]:
-    """Measure and return the figures; ``wrong`` lists reasons why they are invalid.
+    """Run the HTTP API benchmark and return its results.
+
+    The key ``wrong`` lists the reasons why the results are invalid.
 
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
             measurement.
         TimeoutError: the gateway did not answer.
     """
-    most = max(bench.connections)
+    max_connections = max(bench.connections)
     is_spread = bench.minutes is not None
-    with serving(where, home, country_of(most, most), scheduler=is_spread) as axis:
+    with serving(where, home, country_of(max_connections, max_connections), scheduler=is_spread) as axis:
         return _measure(bench, where, axis, say)
 
 
@@ -77,7 +79,7 @@ def _measure(
     with asyncio.Runner(loop_factory=loop_factory()) as runner:
         runner.run(axis.until_ready())
         gateway = supervisor.process_ids()["gateway"]
-        figures: dict[str, Any] = {"package_bytes": 0, "trips": [], "series": []}
+        results: dict[str, Any] = {"package_bytes": 0, "trips": [], "series": []}
         made = packages(
             country,
             signer,
@@ -88,7 +90,7 @@ def _measure(
             say("signing {count} packages …", count=bench.trips)
             fresh = [next(made) for _ in range(bench.trips)]
             work = _addressed(country, fresh, first=turn * bench.trips)
-            figures["package_bytes"] = len(work[0][1])
+            results["package_bytes"] = len(work[0][1])
             say(
                 "{trips} round trips over {connections} connections …",
                 trips=bench.trips,
@@ -104,11 +106,11 @@ def _measure(
                 seconds = time.perf_counter() - began
                 used = watch.figures(units=max(1, len(times.trip)))
                 used["grown_mib"] = watch.grown_mib()
-                figures["series"] += [
+                results["series"] += [
                     {**curve, "name": f"{curve['name']}, {connections} connections"}
                     for curve in watch.series()
                 ]
-            figures["trips"].append(
+            results["trips"].append(
                 {
                     "connections": connections,
                     "trips_per_s": round(len(times.trip) / seconds, 1),
@@ -124,31 +126,31 @@ def _measure(
             )
         if bench.polls:
             say("{count} idle long polls …", count=bench.polls)
-            figures["polls"] = runner.run(load.polls(bench.polls, gateway))
+            results["polls"] = runner.run(load.polls(bench.polls, gateway))
         if bench.large:
             say("50 MB up and down …")
             (large,) = packages(country, signer, count=1, size_bytes=LARGE_BYTES)
-            figures["large"] = runner.run(load.large(large, gateway))
-        figures["wrong"] = _wrong(figures)
-        return figures
+            results["large"] = runner.run(load.large(large, gateway))
+        results["wrong"] = _wrong(results)
+        return results
 
 
-def _wrong(figures: dict[str, Any]) -> list[str]:
-    """Return why the figures are invalid: requests that failed or were answered wrongly."""
+def _wrong(results: dict[str, Any]) -> list[str]:
+    """Return the failed requests and wrong responses that invalidate the results."""
     wrong = [
         f"{row['wrong']} round trips over {row['connections']} connections went wrong"
-        for row in figures["trips"]
+        for row in results["trips"]
         if row["wrong"]
     ]
-    if figures.get("polls", {}).get("answered_too_soon"):
+    if results.get("polls", {}).get("answered_too_soon"):
         wrong.append("idle polls were answered before anything came")
-    if not figures.get("large", {}).get("whole", True):
+    if not results.get("large", {}).get("whole", True):
         wrong.append("a large package did not come back whole")
     return wrong
 
 
 class _Load:
-    """The load generator: sends all requests of the sender and the receivers."""
+    """A load generator that sends all requests of the sender and the receivers."""
 
     def __init__(self, settings: Settings, country: Country, tokens: dict[str, str]) -> None:
         self._host, self._port = settings.gateway.host, settings.gateway.port
@@ -158,9 +160,10 @@ class _Load:
     async def trips(
         self, work: list[tuple[str, bytes]], connections: int, *, spread_s: float
     ) -> Times:
-        """Do a round trip with each package, over ``connections`` connections in parallel.
+        """Run a round trip for each package, over ``connections`` parallel connections.
 
-        They begin at regular intervals within ``spread_s`` seconds; 0: as fast as possible.
+        The round trips begin at regular intervals within ``spread_s`` seconds. With 0, they run as
+        fast as possible.
         """
         times = Times()
         by_system: dict[str, list[bytes]] = {}
@@ -208,7 +211,7 @@ class _Load:
         client.close()
 
     async def polls(self, count: int, gateway: int) -> dict[str, Any]:
-        """Open ``count`` idle long polls and return what they cost the gateway."""
+        """Open ``count`` idle long polls and return the gateway's memory and CPU use."""
         idle = _resident_bytes(gateway)
         systems = self._country.systems
         clients = [await self._client(systems[n % len(systems)]) for n in range(count)]
@@ -271,7 +274,7 @@ class _Load:
 
 
 def _addressed(country: Country, made: Sequence[bytes], *, first: int) -> list[tuple[str, bytes]]:
-    """Return each package with its receiving system; packages go to all offices in turn."""
+    """Pair each package with its receiving system, cycling through all offices."""
     system_of = {code: system for system, codes in country.offices.items() for code in codes}
     codes = country.codes
     return [

@@ -1,9 +1,9 @@
-"""Measures memory and time for a large attachment that is uploaded separately from its package.
+"""Measure the time and memory needed to handle a large detached attachment.
 
-All that the axis does with its bytes is measured in a separate process: upload as a stream, resumed
+Every step that handles its bytes is measured in a separate process: upload as a stream, resumed
 upload, signing the package in the manifest shape, validation with the look-up of the attachment,
-and download. The peak memory is the kernel's (``VmHWM``), minus what the process used after it had
-done the same with one megabyte.
+and download. The peak memory is the kernel's figure (``VmHWM``), minus the memory that the process
+used after running the same steps with one megabyte.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ _PIECE: Final = 256 * 1024
 
 
 def run(megabytes: int, folder: Path | None = None) -> dict[str, Any]:
-    """Return the seconds of each step and the peak memory for an attachment of this size."""
+    """Return the duration of each step and the peak memory for an attachment of this size."""
     context = multiprocessing.get_context("spawn")
     ours, theirs = context.Pipe()
     with tempfile.TemporaryDirectory(dir=folder) as home:
@@ -73,7 +73,7 @@ def _measure(pipe: Any, home: Path, megabytes: int) -> None:
 
 
 class _World:
-    """The resources of one process of the axis."""
+    """The database, body store and signer that the attachment benchmark uses."""
 
     def __init__(
         self, engine: Any, bodies: DiskBodies, signer: Any, settings: PartSettings
@@ -84,7 +84,7 @@ class _World:
         self.settings = settings
 
     def go(self, megabytes: int, seed: int) -> dict[str, float]:
-        """Do all steps with one attachment; return the seconds of each step."""
+        """Run all steps with one attachment and return the duration of each, in seconds."""
         seconds: dict[str, float] = {}
         at = time.perf_counter()
 
@@ -109,8 +109,8 @@ class _World:
         body = sign(unsigned, self.signer, Shape.MANIFEST, apart={"a": part.digest})
         passed("sign")
         inspection = inspect(body, limits=DEFAULT, second_opinion=True)
-        brought = parts_for(self.engine, [(_SYSTEM, inspection)], now=datetime.now(UTC))
-        if ("sha256", part.digest) not in brought[_SYSTEM]:
+        uploaded = parts_for(self.engine, [(_SYSTEM, inspection)], now=datetime.now(UTC))
+        if ("sha256", part.digest) not in uploaded[_SYSTEM]:
             raise AssertionError("the part was not found")
         passed("examine")
         hasher = hashlib.sha256()
@@ -122,7 +122,7 @@ class _World:
         return seconds
 
     async def _upload(self, megabytes: int, seed: int) -> None:
-        """Upload another attachment in two pieces, with a new store object in between."""
+        """Upload another attachment in two chunks, with a new store object for each."""
         common: dict[str, Any] = {"system_id": _SYSTEM, "now": datetime.now(UTC)}
         more = common | {"settings": self.settings}
         first = max(1, megabytes // 2)
@@ -140,7 +140,7 @@ class _World:
 
 
 async def _pieces(megabytes: int, seed: int) -> AsyncIterator[bytes]:
-    """Yield pieces of distinct content for each seed, without holding all of it in memory."""
+    """Yield chunks of content that is distinct for each seed, without buffering it all."""
     block = hashlib.shake_256(str(seed).encode()).digest(_PIECE - 8)
     for number in range(megabytes * MIB // _PIECE):
         yield number.to_bytes(8) + block

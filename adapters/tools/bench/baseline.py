@@ -1,4 +1,4 @@
-"""Compares the relay with a baseline script that runs on the same servers with the same load."""
+"""Compare the relay with a baseline script on the same servers and with the same load."""
 
 from __future__ import annotations
 
@@ -29,34 +29,36 @@ def run_pairs(
     script: Path | None,
     say: Callable[..., None],
 ) -> dict[str, Any]:
-    """Measure several times, alternating with the baseline script if given; return the medians.
+    """Run the relay benchmark several times and return the medians.
+
+    If a baseline script is given, its runs alternate with those of the relay.
 
     Raises:
-        AxisError: ``bench.floor-failed``: the baseline script failed or printed no figure.
+        AxisError: ``bench.floor-failed``: the baseline script failed or printed no result.
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
             measurement.
     """
-    figures, floors = [], []
+    results, baseline_rates = [], []
     for pair in range(pairs):
         say("run {pair} of {pairs} …", pair=pair + 1, pairs=pairs)
-        figures.append(run(bench, where, home / f"run-{pair}"))
+        results.append(run(bench, where, home / f"run-{pair}"))
         shutil.rmtree(home / f"run-{pair}", ignore_errors=True)
         if script is not None:
-            floors.append(run_floor(script, bench, where))
-    middle = median(result["docs_per_s"] for result in figures)
-    answer = figures[-1] | {
-        "docs_per_s": middle,
-        "runs": [result["docs_per_s"] for result in figures],
-        "lost": sum(result["lost"] for result in figures),
-        "duplicated": sum(result["duplicated"] for result in figures),
-        "refused": sum(result["refused"] for result in figures),
-        "wrong": [why for result in figures for why in result["wrong"]],
+            baseline_rates.append(run_floor(script, bench, where))
+    median_rate = median(result["docs_per_s"] for result in results)
+    summary = results[-1] | {
+        "docs_per_s": median_rate,
+        "runs": [result["docs_per_s"] for result in results],
+        "lost": sum(result["lost"] for result in results),
+        "duplicated": sum(result["duplicated"] for result in results),
+        "refused": sum(result["refused"] for result in results),
+        "wrong": [why for result in results for why in result["wrong"]],
     }
-    if floors:
-        answer["floor_docs_per_s"] = median(floors)
-        answer["floor_runs"] = floors
-        answer["ratio"] = round(middle / answer["floor_docs_per_s"], 3)
-    return answer
+    if baseline_rates:
+        summary["floor_docs_per_s"] = median(baseline_rates)
+        summary["floor_runs"] = baseline_rates
+        summary["ratio"] = round(median_rate / summary["floor_docs_per_s"], 3)
+    return summary
 
 
 def run_sizes(
@@ -98,9 +100,9 @@ def run_floor(script: Path, bench: RelayBench, where: Servers) -> float:
     """Return the documents per second that the baseline script reaches.
 
     Raises:
-        AxisError: ``bench.floor-failed``: it failed or printed no figure.
+        AxisError: ``bench.floor-failed``: the script failed or printed no result.
     """
-    words = [
+    command = [
         sys.executable,
         str(script),
         *("--amqp", where.amqp),
@@ -110,7 +112,7 @@ def run_floor(script: Path, bench: RelayBench, where: Servers) -> float:
         *("--workers", str(bench.workers)),
     ]
     done = subprocess.run(  # the operator named the script
-        words, capture_output=True, text=True, timeout=TIMEOUT_S, check=False
+        command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False
     )
     lines = done.stdout.strip().splitlines()
     if done.returncode or not lines:

@@ -1,4 +1,4 @@
-"""Test data for a measurement: one sending office, many receiving offices and their systems."""
+"""Generate benchmark data with one sending office and many receiving offices."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ SENDER_SYSTEM: Final = "bench-sender"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Country:
-    """The receiving offices, grouped by the system that serves them."""
+    """The receiving offices of a benchmark, grouped by the system that serves them."""
 
     offices: Mapping[str, Sequence[str]]
 
     @property
     def systems(self) -> list[str]:
-        """Ids of the receiving systems."""
+        """The ids of the receiving systems."""
         return list(self.offices)
 
     @property
     def codes(self) -> list[str]:
-        """Codes of all receiving offices."""
+        """The codes of all receiving offices."""
         return [code for codes in self.offices.values() for code in codes]
 
 
@@ -53,7 +53,7 @@ def prepare_offices(
     *,
     receives_by: ReceivesBy = ReceivesBy.AMQP,
 ) -> Signer:
-    """Record the sender, the receivers and their systems; return the signer of the sender."""
+    """Record the sender, the receivers and their systems, and return the sender's signer."""
     now = _record(engine, country, receives_by)
     files = issue_certificates(engine, authority, {SENDER: [SENDER]}, name="Bench", now=now)
     return read_signer(*files[SENDER])
@@ -87,7 +87,7 @@ def _record(engine: sa.Engine, country: Country, receives_by: ReceivesBy) -> dat
 def packages(
     country: Country, signer: Signer, *, count: int, size_bytes: int, to_all: bool = False
 ) -> Iterator[bytes]:
-    """Yield distinct signed packages, addressed to one office each in turn or to all offices.
+    """Yield distinct signed packages, addressed to each office in turn or to all offices.
 
     Args:
         country: the receiving offices.

@@ -1,8 +1,8 @@
-"""Measures one day of national traffic, from submission to the last signed checkpoint.
+"""Measure one day of national traffic, from submission to the last signed checkpoint.
 
-The clock starts with the first submitted package and stops when a checkpoint covers the last ledger
-entry: from then on a receipt exists for everything. Packages are written, signed and stored before
-the clock starts. The measured work is: validate, record, route, notify, fetch, confirm, answer with
+Timing starts with the first submitted package and stops when a checkpoint covers the last ledger
+entry. From then on, a receipt exists for everything. Packages are written, signed and stored before
+timing starts. The measured work is to validate, record, route, notify, fetch, confirm, reply with
 statuses 01 and 03, and record every step in the ledger.
 """
 
@@ -41,11 +41,11 @@ SEALING_S: Final = 600.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DayBench:
-    """Parameters of a run."""
+    """The parameters of the benchmark that simulates one day of traffic."""
 
     scale: float  #: 1 is 90,323 packages
     workers: int
-    examiners: int = 0  #: validation processes of each worker; 0: the worker validates itself
+    examiners: int = 0  #: inspection processes per worker; 0: inspect in the worker
     second_opinion: bool = True
     backlog: int = 1000  #: maximum number of documents in flight
     seed: int = 1
@@ -57,7 +57,9 @@ class DayBench:
 
 
 def run(bench: DayBench, where: Servers, home: Path, say: Callable[..., None]) -> dict[str, Any]:
-    """Measure once and return the figures; ``wrong`` lists reasons why they are invalid.
+    """Run the one-day traffic benchmark and return its results.
+
+    The key ``wrong`` lists the reasons why the results are invalid.
 
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
@@ -132,7 +134,7 @@ def _measure(
     finally:
         supervisor.stop()
     counted = _counted(engine)
-    figures: dict[str, Any] = {
+    results: dict[str, Any] = {
         "packages_per_s": round(len(made) / sealed_s, 1),
         "seconds": round(sealed_s, 2),
         "confirmed_seconds": round(totals.seconds, 2),
@@ -159,8 +161,8 @@ def _measure(
         "series": series,
     }
     loads = bench.minutes is None and bench.workers >= (os.cpu_count() or 1)
-    figures["wrong"] = problems_in(figures, demands_load=loads)
-    return figures
+    results["wrong"] = problems_in(results, demands_load=loads)
+    return results
 
 
 async def until_taken(settings: Settings, workers: int) -> None:
@@ -177,7 +179,7 @@ async def until_taken(settings: Settings, workers: int) -> None:
 
 
 def _sealed(engine: sa.Engine) -> int:
-    """Wait until a checkpoint covers every ledger entry; return the number of entries."""
+    """Wait until a checkpoint covers every ledger entry, and return the number of entries."""
     until = time.monotonic() + SEALING_S
     while time.monotonic() < until:
         with transaction(engine) as connection:

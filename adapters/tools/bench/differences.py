@@ -1,4 +1,4 @@
-"""Flattens the figures of a run and compares two runs. Pure functions."""
+"""Flatten the results of a benchmark run and compare two runs."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ import msgspec
 from axis.errors import AxisError
 from axis.structs import describe_json_error
 
-#: Keys that are not shown in tables: curves, and what a page shows separately.
+#: Keys that tables omit, because the report page shows them as plots or in separate sections.
 _APART: Final = frozenset({"series", "machine", "wrong", "bench"})
 
 
 class Difference(NamedTuple):
-    """One figure as measured in two runs."""
+    """The values of one metric in two benchmark runs."""
 
     figure: str
     before: float
@@ -23,7 +23,7 @@ class Difference(NamedTuple):
 
     @property
     def change(self) -> str:
-        """The change in percent; empty where the earlier value was 0."""
+        """The change in percent, or an empty string if the earlier value was 0."""
         return f"{(self.now - self.before) / self.before * 100:+.1f} %" if self.before else ""
 
     @property
@@ -32,9 +32,12 @@ class Difference(NamedTuple):
         return {**self._asdict(), "change": self.change}
 
 
-def flat(figures: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a flat mapping with dotted names; rows of a list are named by their first field."""
-    return dict(_flat({name: value for name, value in figures.items() if name not in _APART}, ""))
+def flat(results: Mapping[str, Any]) -> dict[str, Any]:
+    """Flatten nested benchmark results into a mapping with dotted keys.
+
+    The rows of a list are named by their first field.
+    """
+    return dict(_flat({name: value for name, value in results.items() if name not in _APART}, ""))
 
 
 def _flat(value: object, name: str) -> Iterator[tuple[str, Any]]:
@@ -53,7 +56,7 @@ def _flat(value: object, name: str) -> Iterator[tuple[str, Any]]:
 
 
 def differences(before: Mapping[str, Any], now: Mapping[str, Any]) -> list[Difference]:
-    """Return the numbers that both runs have, in the order of the later run."""
+    """Compare the numeric metrics that both runs have, in the order of the later run."""
     old = flat(before)
     return [
         Difference(name, float(old[name]), float(value))
@@ -63,26 +66,26 @@ def differences(before: Mapping[str, Any], now: Mapping[str, Any]) -> list[Diffe
 
 
 def parse_figures(content: bytes, *, bench: str, source: str) -> dict[str, Any]:
-    """Parse what an earlier run of the same measurement printed with ``--json``.
+    """Parse the ``--json`` output of an earlier run of the same benchmark.
 
     Raises:
         AxisError: ``bench.figures-unreadable``: the content is not JSON, or comes from another
             measurement.
     """
     try:
-        figures = msgspec.json.decode(content, type=dict[str, Any])
+        results = msgspec.json.decode(content, type=dict[str, Any])
     except (msgspec.MsgspecError, UnicodeDecodeError) as error:
         raise AxisError(
             "bench.figures-unreadable", source=source, reason=describe_json_error(error)
         ) from error
-    got = figures.get("bench")
+    got = results.get("bench")
     if got != bench:
         raise AxisError(
             "bench.figures-unreadable",
             source=source,
             reason=f"of the bench {str(got)[:40]!r}, not {bench!r}",
         )
-    return figures
+    return results
 
 
 def _is_number(value: object) -> bool:

@@ -1,4 +1,4 @@
-"""``axis bench directory``: measures import, load, look-ups and refresh of a large directory.
+"""Measure the import, loading, look-ups and refresh of a large directory of offices.
 
 The generated tree has the shape of the real directory of 123,000 offices: 34 provinces, their
 departments, communes and the offices below. A third have two codes; a tenth were merged into
@@ -55,7 +55,7 @@ _NAMES = ("Sở Nội vụ", "Ủy ban nhân dân xã Hòa Tiến", "Phòng Kinh
 
 
 def run(args: dict[str, Any]) -> dict[str, Any]:
-    """Return the figures of one run.
+    """Run the directory benchmark and return its results.
 
     Args:
         args: ``offices`` (default 123,000) and ``database_url`` (a database without tables;
@@ -70,12 +70,12 @@ def run(args: dict[str, Any]) -> dict[str, Any]:
             started = time.perf_counter()
             fill_directory(engine, offices)
             filled_s = time.perf_counter() - started
-            figures = {"offices": offices, "database": engine.dialect.name, "import_s": filled_s}
-            figures |= _measure_load(engine)
+            results = {"offices": offices, "database": engine.dialect.name, "import_s": filled_s}
+            results |= _measure_load(engine)
             used, series = watch.figures(units=offices), watch.series()
         engine.dispose()
-        figures |= _measure_memory(str(engine.url.render_as_string(hide_password=False)))
-    rounded = {key: round(v, 3) if isinstance(v, float) else v for key, v in figures.items()}
+        results |= _measure_memory(str(engine.url.render_as_string(hide_password=False)))
+    rounded = {key: round(v, 3) if isinstance(v, float) else v for key, v in results.items()}
     return {**rounded, **used, "series": series, "wrong": []}
 
 
@@ -125,20 +125,20 @@ def _measure_load(engine: sa.Engine) -> dict[str, float]:
         load_s = time.perf_counter() - started
     codes = [fact.code for record in directory.records() for fact in record.codes]
     merged = [f.code for r in directory.records() for f in r.codes if f.end == REFORM]
-    figures = {"load_s": load_s}
-    for name, asked in (("resolve", codes), ("resolve_merged", merged)):
+    results = {"load_s": load_s}
+    for name, lookup_codes in (("resolve", codes), ("resolve_merged", merged)):
         best = float("inf")
         for _ in range(3):
             started = time.perf_counter()
-            for code in asked:
+            for code in lookup_codes:
                 directory.resolve(code, AFTER)
-            best = min(best, (time.perf_counter() - started) / len(asked))
-        figures[f"{name}_us"] = best * 1e6
+            best = min(best, (time.perf_counter() - started) / len(lookup_codes))
+        results[f"{name}_us"] = best * 1e6
     office_ids = [record.office_id for record in directory.records()]
     started = time.perf_counter()
     for office_id in office_ids:
         directory.system_of(office_id, AFTER)
-    figures["system_of_us"] = (time.perf_counter() - started) / len(office_ids) * 1e6
+    results["system_of_us"] = (time.perf_counter() - started) / len(office_ids) * 1e6
     with transaction(engine) as connection:
         names = [directory.record(office_id).names[0] for office_id in office_ids[:100]]  # type: ignore[union-attr]
         renamed = tuple(NameFact(n.office_id, n.name + " A", False, n.start, n.end) for n in names)
@@ -147,15 +147,15 @@ def _measure_load(engine: sa.Engine) -> dict[str, float]:
     with transaction(engine) as connection:
         started = time.perf_counter()
         refreshed = refresh_directory(connection, directory)
-        figures["refresh_100_changes_s"] = time.perf_counter() - started
+        results["refresh_100_changes_s"] = time.perf_counter() - started
         started = time.perf_counter()
         refresh_directory(connection, refreshed)
-        figures["refresh_unchanged_us"] = (time.perf_counter() - started) * 1e6
-    return figures
+        results["refresh_unchanged_us"] = (time.perf_counter() - started) * 1e6
+    return results
 
 
 def _measure_memory(url: str) -> dict[str, float]:
-    """Load the directory in a separate process; return by how many MiB the process grew."""
+    """Load the directory in a separate process and return the memory growth in MiB."""
     done = subprocess.run(
         [sys.executable, "-m", "adapters.tools.bench.directory", url],
         check=True,

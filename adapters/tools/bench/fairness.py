@@ -1,4 +1,4 @@
-"""Measures the latency of express documents while the relay works through a large backlog.
+"""Measure the latency of express documents while the relay processes a large backlog.
 
 The backlog (circulars to every commune and large documents) is in the intake queue before the first
 express document is sent. Express documents follow at a fixed interval until the backlog has been
@@ -68,7 +68,7 @@ _LOOK_S: Final = 0.5
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FairnessBench:
-    """Parameters of a run."""
+    """The parameters of the benchmark for express documents during a backlog."""
 
     circulars: int  #: number of documents that are addressed to every office
     large: int  #: number of documents of ``large_bytes``
@@ -83,7 +83,7 @@ class FairnessBench:
 
 @dataclass(slots=True)
 class _Express:
-    """What is known of the express documents."""
+    """The send times, latencies and duplicate count of the express documents."""
 
     sent: dict[UUID, float] = field(default_factory=dict)
     way_s: list[float] = field(default_factory=list)
@@ -93,7 +93,9 @@ class _Express:
 def run(
     bench: FairnessBench, where: Servers, home: Path, say: Callable[..., None]
 ) -> dict[str, Any]:
-    """Measure once and return the figures; ``wrong`` lists reasons why they are invalid.
+    """Run the fairness benchmark and return its results.
+
+    The key ``wrong`` lists the reasons why the results are invalid.
 
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
@@ -154,7 +156,7 @@ def _measure(
         refused = connection.scalar(sa.text("select count(*) from package where not accepted"))
         deliveries = int(connection.scalar(sa.text("select count(*) from delivery")) or 0)
     expected = bench.circulars * bench.offices + bench.large + len(express.sent)
-    figures: dict[str, Any] = {
+    results: dict[str, Any] = {
         "seconds": round(seconds, 2),
         "circulars": bench.circulars,
         "large": bench.large,
@@ -171,14 +173,14 @@ def _measure(
         "duplicated": max(deliveries - expected, 0) + express.again,
         "series": series,
     }
-    wrong = problems_in(figures, demands_load=False)
+    wrong = problems_in(results, demands_load=False)
     if len(express.way_s) < bench.least:
         wrong.append(
             f"only {len(express.way_s)} express documents were sent while the flood was under way"
         )
-    slow = express.way_s and figures["express_way"].get("p99_ms", 0) > AIM_S * 1000
-    figures["aim_kept"] = not slow
-    return figures | {"wrong": wrong}
+    slow = express.way_s and results["express_way"].get("p99_ms", 0) > AIM_S * 1000
+    results["aim_kept"] = not slow
+    return results | {"wrong": wrong}
 
 
 class _Urgent:
@@ -206,7 +208,9 @@ class _Urgent:
         self._confirmed: set[UUID] = set()
 
     async def beside(self, backlog: Sequence[IntakeNotice]) -> _Express:
-        """Publish the backlog, send express documents until it is processed, await their arrival.
+        """Publish the backlog and send express documents until it is processed.
+
+        Return when all express documents have arrived.
 
         Raises:
             TimeoutError: nothing was processed for two minutes.

@@ -1,4 +1,4 @@
-"""Measures how the relay and common queries slow down as the database grows.
+"""Measure how the relay and common queries slow down as the database grows.
 
 Two databases on one server are compared, one with few generated documents and one with millions.
 The same load goes to each in turn, so that other work on the machine affects both alike. Neither is
@@ -36,12 +36,12 @@ from axis.workers.serve.prepare import prepare
 
 #: Offices of the generated directory, in both databases.
 OFFICES: Final = 3400
-_PURGED: Final = 200  #: bodies that one step of a purge takes
+_PURGED: Final = 200  #: number of bodies that one purge step selects
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GrowthBench:
-    """Parameters of a run."""
+    """The parameters of the database growth benchmark."""
 
     history: int  #: documents in the large database
     few: int = 10_000  #: documents in the small database
@@ -54,7 +54,7 @@ class GrowthBench:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Place:
-    """One of the two databases, and the runs measured on it."""
+    """One of the two compared databases, with the runs measured on it."""
 
     settings: Settings
     engine: sa.Engine
@@ -63,7 +63,9 @@ class _Place:
 
 
 def run(bench: GrowthBench, where: Servers, home: Path, say: Callable[..., None]) -> dict[str, Any]:
-    """Measure both databases in turn; ``ratio`` is the cost in the large one over the small one.
+    """Benchmark the small and the large database alternately and return the results.
+
+    The key ``ratio`` is the cost in the large database divided by the cost in the small one.
 
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
@@ -155,7 +157,7 @@ def _middle(runs: list[dict[str, Any]]) -> dict[str, Any]:
     }
 
 
-def _questions(place: _Place, asked: int) -> dict[str, float]:
+def _questions(place: _Place, repetitions: int) -> dict[str, float]:
     """Return the median duration of common queries, in milliseconds."""
     engine = place.engine
     now = datetime.now(UTC)
@@ -175,7 +177,7 @@ def _questions(place: _Place, asked: int) -> dict[str, float]:
                     "select id from package where accepted and decided_at < :yesterday"
                     " order by digest limit :asked"
                 ),
-                {"asked": asked, "yesterday": now - timedelta(days=1)},
+                {"asked": repetitions, "yesterday": now - timedelta(days=1)},
             )
         )
 
@@ -184,16 +186,19 @@ def _questions(place: _Place, asked: int) -> dict[str, float]:
             purgeable(connection, kind="document", accepted=True, before=before, limit=_PURGED)
 
     return {
-        "mailbox_ms": asked_ms(lambda _: waiting(engine, system or "", limit=100), asked)["p50_ms"],
+        "mailbox_ms": asked_ms(lambda _: waiting(engine, system or "", limit=100), repetitions)["p50_ms"],
         "trace_ms": asked_ms(
-            lambda n: gather(engine, str(package_ids[n % len(package_ids)])), asked
+            lambda n: gather(engine, str(package_ids[n % len(package_ids)])), repetitions
         )["p50_ms"],
-        "purge_step_ms": asked_ms(purge, asked)["p50_ms"],
+        "purge_step_ms": asked_ms(purge, repetitions)["p50_ms"],
     }
 
 
 def _ratios(few: dict[str, Any], many: dict[str, Any]) -> dict[str, float]:
-    """Return the cost in the large database over the small one: above 1 is slower."""
+    """Return the costs in the large database divided by those in the small database.
+
+    A ratio above 1 means that the large database is slower.
+    """
     costs = {
         "cpu_ms": sum(many["cpu_ms"].values()) / max(sum(few["cpu_ms"].values()), 1e-9),
         "seconds": few["docs_per_s"] / many["docs_per_s"],

@@ -15,7 +15,7 @@ import msgspec
 
 @dataclass(slots=True)
 class Reply:
-    """A response; ``body`` is empty if the caller did not want to keep it."""
+    """An HTTP response, with an empty ``body`` if the caller chose to discard it."""
 
     status: int
     body: bytes
@@ -27,7 +27,7 @@ class Reply:
 
 
 class Client(asyncio.Protocol):
-    """One connection, one request at a time."""
+    """A minimal HTTP client that sends one request at a time over one connection."""
 
     def __init__(self, token: str) -> None:
         self._authorization = f"authorization: Bearer {token}\r\n".encode() if token else b""
@@ -49,7 +49,10 @@ class Client(asyncio.Protocol):
         prefer: str = "",
         keep: bool = True,
     ) -> Reply:
-        """Send a request and return the response; ``token`` replaces the client's own token."""
+        """Send a request and return the response.
+
+        If ``token`` is given, it replaces the client's own token.
+        """
         assert self._transport is not None  # noqa: S101  connected by open_client
         authorization = (
             f"authorization: Bearer {token}\r\n".encode() if token else self._authorization
@@ -75,7 +78,7 @@ class Client(asyncio.Protocol):
     # --- callbacks of the transport and of the parser ---
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Keep the transport."""
+        """Store the transport of the new connection."""
         self._transport = cast("asyncio.Transport", transport)
 
     def data_received(self, data: bytes) -> None:
@@ -83,18 +86,18 @@ class Client(asyncio.Protocol):
         self._parser.feed_data(data)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Fail the request that is waiting."""
+        """Fail the pending request when the connection is lost."""
         if self._waiting is not None and not self._waiting.done():
             self._waiting.set_exception(exc or ConnectionResetError("closed"))
 
     def on_body(self, piece: bytes) -> None:
-        """Count a piece of the body, and keep it if wanted."""
+        """Count a chunk of the response body, and store it unless it is to be discarded."""
         self._size += len(piece)
         if self._keep:
             self._body.append(piece)
 
     def on_message_complete(self) -> None:
-        """Complete the request that is waiting."""
+        """Complete the pending request with the parsed response."""
         status = self._parser.get_status_code()
         if status >= 200 and self._waiting is not None and not self._waiting.done():
             self._waiting.set_result(Reply(status, b"".join(self._body), self._size))
@@ -104,7 +107,7 @@ async def open_client(host: str, port: int, token: str) -> Client:
     """Return a connected client.
 
     Raises:
-        OSError: nothing listens there.
+        OSError: no server listens at that address.
     """
     loop = asyncio.get_running_loop()
     _, client = await loop.create_connection(lambda: Client(token), host, port)

@@ -1,4 +1,4 @@
-"""Measures the ledger: append, sequence and sign entries; build proofs; verify the whole log.
+"""Measure how fast the ledger appends and signs entries, builds proofs and verifies.
 
 Workers append distinct entries in their own transactions while the notary sequences them, builds
 tiles, signs and publishes checkpoints. Proofs are built from the tiles of a large log, each without
@@ -55,7 +55,7 @@ _SIZES: Final = tuple(10**power for power in range(3, 9))
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LedgerBench:
-    """Parameters of a run."""
+    """The parameters of the ledger benchmark."""
 
     entries: int
     workers: int
@@ -64,20 +64,20 @@ class LedgerBench:
 
 
 def run(bench: LedgerBench, pg: str, home: Path) -> dict[str, Any]:
-    """Measure once on the empty database at the URL ``pg`` and return the figures."""
+    """Run the ledger benchmark on the empty database at ``pg`` and return the results."""
     settings = Settings(home=str(home), database=DatabaseSettings(url=pg))
     make_notary_key(settings.path(settings.notary.key))
     with Watch({"bench": os.getpid()}) as watch:
-        figures = _measure_growth(bench, settings, watch)
-        figures |= watch.figures(units=figures["entries"])
-        figures |= _measure_verification(bench, settings)
-        figures |= measure_proofs(bench.proof_log, home / "large")
-        figures["series"] = watch.series()
-    wrong = [] if figures["verify_good"] else ["the log did not verify"]
-    lost = bench.entries // bench.workers * bench.workers - figures["verified"]
+        results = _measure_growth(bench, settings, watch)
+        results |= watch.figures(units=results["entries"])
+        results |= _measure_verification(bench, settings)
+        results |= measure_proofs(bench.proof_log, home / "large")
+        results["series"] = watch.series()
+    wrong = [] if results["verify_good"] else ["the log did not verify"]
+    lost = bench.entries // bench.workers * bench.workers - results["verified"]
     if lost:
         wrong.append(f"lost: {lost}")
-    return figures | {"sizes": sizes(), "lost": lost, "wrong": wrong}
+    return results | {"sizes": sizes(), "lost": lost, "wrong": wrong}
 
 
 def sizes() -> list[dict[str, int]]:
@@ -114,7 +114,7 @@ def sizes() -> list[dict[str, int]]:
 
 
 def measure_proofs(size: int, home: Path) -> dict[str, Any]:
-    """Build the tiles of a log of ``size`` entries and measure proofs that are built from them."""
+    """Build the tiles of a log of ``size`` entries and time the proofs built from them."""
     folder = TileFolder(home)
     began = time.perf_counter()
     root = _build_tiles(folder, size)
@@ -189,7 +189,7 @@ def _measure_growth(bench: LedgerBench, settings: Settings, watch: Watch) -> dic
 
 
 def _append_many(url: str, start: int, count: int, ready: EventType, go: EventType) -> None:
-    """Append ``count`` entries as a relay does; runs in a separate process."""
+    """Append ``count`` ledger entries as a relay does, in a separate process."""
     engine = open_engine(url)
     sealer = Sealer(b"benchmark salt key of 32 bytes..")
     with transaction(engine) as connection:
@@ -206,7 +206,10 @@ def _append_many(url: str, start: int, count: int, ready: EventType, go: EventTy
 
 
 def _entry(number: int) -> Entry:
-    """Return entry ``number``; every four consecutive ones belong to one delivered document."""
+    """Build the ledger entry with this number.
+
+    Every four consecutive entries belong to one delivered document.
+    """
     document, step = divmod(number, 4)
     package_id = uuid5(NAMESPACE_URL, str(document))
     delivery_id = uuid5(package_id, "000.00.00.H41")
@@ -260,7 +263,7 @@ def _cpu_s() -> float:
 
 
 def _build_tiles(folder: TileFolder, size: int) -> bytes:
-    """Write the tiles of a log whose entries are numbers, without fsync; return its root hash."""
+    """Write the tiles of a log of numbers, without fsync, and return its root hash."""
     rows: list[list[bytes]] = [[] for _ in range(8)]
     counts = [0] * 8
 

@@ -1,4 +1,4 @@
-"""Describes the machine on which a measurement ran."""
+"""Describe the machine on which a benchmark runs."""
 
 from __future__ import annotations
 

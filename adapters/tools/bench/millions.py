@@ -1,4 +1,4 @@
-"""Generates millions of documents inside PostgreSQL with SQL statements."""
+"""Generate millions of documents inside PostgreSQL with SQL statements."""
 
 from __future__ import annotations
 
@@ -159,7 +159,10 @@ from package where id > {first} and id <= {last}
 def generate(
     engine: sa.Engine, *, docs: int, offices: int, say: Callable[..., None]
 ) -> dict[str, float]:
-    """Fill the tables with ``docs`` documents; return seconds, deliveries and sizes in MiB."""
+    """Fill the tables with ``docs`` generated documents and return statistics.
+
+    The statistics are the duration in seconds, the number of deliveries and the table sizes in MiB.
+    """
     busy = min(BUSY, offices)
     now = datetime.now(UTC).replace(microsecond=0)
     started = time.perf_counter()
@@ -212,7 +215,7 @@ def generate(
 
 @contextmanager
 def _rare_checkpoints(engine: sa.Engine) -> Iterator[None]:
-    """Make PostgreSQL's checkpoints rare during the bulk load, if we are superuser."""
+    """Defer PostgreSQL's checkpoints during the bulk load, if the user is a superuser."""
     settings = (
         "alter system set max_wal_size = '16GB'",
         "alter system set checkpoint_timeout = '1h'",
@@ -228,7 +231,7 @@ def _rare_checkpoints(engine: sa.Engine) -> Iterator[None]:
 
 
 def _of_offices(statement: str, number: str) -> sa.TextClause:
-    """Return the statement with the SQL expressions for the office of ``number`` filled in."""
+    """Fill in the SQL expressions for the office with this number in a statement."""
     return sa.text(
         statement.format(
             office=_OFFICE.format(number=number),
@@ -242,7 +245,10 @@ def _of_offices(statement: str, number: str) -> sa.TextClause:
 
 
 def _drop_indexes(connection: sa.Connection) -> list[str]:
-    """Drop the indexes, which are quicker to build at the end; return statements to create them."""
+    """Drop the indexes and return the statements that recreate them.
+
+    Building the indexes after the bulk load is faster.
+    """
     rows = connection.execute(
         sa.text(
             "select indexname, indexdef from pg_indexes where schemaname = current_schema()"

@@ -1,7 +1,7 @@
-"""Simulates all offices of a measurement in one process: send, fetch, confirm and answer.
+"""Simulate all sending and receiving offices of a benchmark in one process.
 
-For each delivery this process does what an API of the axis does: it reads the bytes and checks
-their digest, records the fetch and the confirmation, and submits the answers.
+For each delivery, this process does the work of an axis API. It reads the body and checks its
+digest, records the fetch and the confirmation, and submits the status replies.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ _PREFETCH: Final = 1000
 
 @dataclass(slots=True)
 class Totals:
-    """Totals of what the offices did."""
+    """The counts and latencies of the deliveries that the simulated offices processed."""
 
     taken: int = 0  #: deliveries that were fetched and confirmed
     again: int = 0  #: duplicate notices
@@ -56,12 +56,12 @@ class Totals:
     status_s: list[float] = field(default_factory=list)
 
     def percentiles(self) -> dict[str, dict[str, float]]:
-        """Return median and 99th percentile of the time to confirmation, in milliseconds."""
+        """Return the median and 99th percentile of the time to confirmation, in milliseconds."""
         return {"document": spread_ms(self.document_s), "status": spread_ms(self.status_s)}
 
 
 class Offices:
-    """All sending and receiving offices."""
+    """A simulator of all sending and receiving offices of a benchmark."""
 
     def __init__(
         self,
@@ -94,12 +94,12 @@ class Offices:
         self._answers: dict[tuple[UUID, str], list[StoredPackage]] = {}  #: by document and address
         self._follow_ups: dict[
             UUID, list[StoredPackage]
-        ] = {}  #: answers to send when a status was confirmed
+        ] = {}  #: replies to send once a status is confirmed
         self._seen: set[UUID] = set()
         self.totals = Totals()
 
     async def day(self, flows: Sequence[DocumentFlow]) -> Totals:
-        """Send all documents; fetch, confirm and answer until everything is confirmed.
+        """Send all documents, then fetch, confirm and reply until all deliveries are confirmed.
 
         Raises:
             TimeoutError: nothing arrived for two minutes.
@@ -187,7 +187,10 @@ class Offices:
         return [self._inbox.popleft() for _ in range(min(len(self._inbox), _BATCH))]
 
     def _take(self, batch: Sequence[tuple[str, DeliveredMessage]]) -> list[StoredPackage]:
-        """Fetch, check and confirm a batch; return the answers to submit. Runs in a thread."""
+        """Fetch, check and confirm a batch of deliveries, and return the replies to submit.
+
+        This method runs in a thread.
+        """
         notices: list[tuple[str, DeliveryNotice]] = []
         for system, message in batch:
             notice = parse_notice(message.body, queue=system)
@@ -204,16 +207,16 @@ class Offices:
         return [made for _, notice in notices for made in self._after(notice)]
 
     def _step(self, notices: Sequence[tuple[str, DeliveryNotice]], step: Event) -> None:
-        orders = [
+        requests = [
             StepRequest(delivery_id=notice.delivery_id, system_id=system, step=step)
             for system, notice in notices
         ]
-        for answer in take_steps(self._engine, self._sealer, orders, now=datetime.now(UTC)):
-            if isinstance(answer, AxisError):
-                raise answer
+        for result in take_steps(self._engine, self._sealer, requests, now=datetime.now(UTC)):
+            if isinstance(result, AxisError):
+                raise result
 
     def _after(self, notice: DeliveryNotice) -> list[StoredPackage]:
-        """Record a confirmed delivery; return the answer of its office, if any."""
+        """Record a confirmed delivery and return the office's next status reply, if any."""
         package_id = notice.package_id
         took = time.perf_counter() - self._sent[package_id]
         self.totals.taken += 1

@@ -1,6 +1,6 @@
-"""Writes and signs the packages of a day, in several processes, and stores their bodies.
+"""Build, sign and store the packages of a simulated day, using several processes.
 
-Offices and APIs do this work in reality, so it is finished before a measurement starts.
+In production, the offices and APIs do this work, so it is finished before a measurement starts.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class StoredPackage:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DocumentFlow:
-    """A document, and the answers of each office that sends some, in order."""
+    """A stored document with the ordered status replies of each office that replies."""
 
     document: StoredPackage
     addresses: int
@@ -53,7 +53,7 @@ def write_packages(
     signers: dict[str, tuple[Path, Path]],
     bodies: Path,
 ) -> Iterator[DocumentFlow]:
-    """Yield each document with its answers, in order; their bytes are on durable storage.
+    """Sign and durably store each document with its status replies, and yield them in order.
 
     Args:
         plans: documents to write.

@@ -1,4 +1,4 @@
-"""Writes the figures of a run as a self-contained HTML page without scripts. Pure functions."""
+"""Render benchmark results as a self-contained HTML page without scripts."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ svg{width:100%;height:auto}figure{margin:1rem 0}figcaption{font-weight:600}
 .legend span{margin-right:1rem;white-space:nowrap}.legend b{display:inline-block;width:.8em;
 height:.8em;margin-right:.3em}@media print{body{margin:0;max-width:none}}
 """
-#: Figures that are drawn as bars: end of the name → unit.
+#: Metrics that are drawn as bar charts: name suffix → unit.
 _BARS: Final = {
     "cpu_ms": "ms",
     "stage_ms": "ms",
@@ -36,10 +36,10 @@ def write_page(
     words: Mapping[str, str],
     compared: Sequence[Difference] = (),
 ) -> str:
-    """Return the page.
+    """Render the results of a benchmark run as an HTML page.
 
     Args:
-        figures: figures of one run, with ``machine``, ``wrong`` and ``series``.
+        figures: results of one run, with ``machine``, ``wrong`` and ``series``.
         title: title of the page.
         words: headings in the reader's language: ``wrong``, ``machine``, ``figures``, ``before``,
             ``now``, ``change``, ``figure``.
@@ -50,8 +50,8 @@ def write_page(
         f"<style>{_STYLE}</style></head><body><h1>{escape(title)}</h1>",
     ]
     if wrong := figures.get("wrong"):
-        said = "".join(f"<li>{escape(str(reason))}</li>" for reason in wrong)
-        parts.append(f"<div class='wrong'><b>{escape(words['wrong'])}</b><ul>{said}</ul></div>")
+        reasons = "".join(f"<li>{escape(str(reason))}</li>" for reason in wrong)
+        parts.append(f"<div class='wrong'><b>{escape(words['wrong'])}</b><ul>{reasons}</ul></div>")
     parts += [f"<h2>{escape(words['machine'])}</h2>", _table(figures.get("machine", {}).items())]
     parts += [curves(series) for series in figures.get("series", ())]
     parts += [bars(name, unit, values) for name, unit, values in _barred(figures, "")]

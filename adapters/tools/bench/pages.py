@@ -1,4 +1,4 @@
-"""Measures how long the pages of the web console take.
+"""Measure the response times of the web console's pages.
 
 A separate gateway is started, and a signed-in user requests the pages over HTTP. The time runs from
 the first byte of the request to the last byte of the response, on the same machine; images, styles
@@ -27,7 +27,7 @@ from axis.store.statistics import count_hour
 from axis.workers.serve.prepare import prepare
 from axis.workers.serve.supervise import Supervisor
 
-#: Time limit for the first answer of the gateway.
+#: Time limit for the first response of the gateway.
 START_S: Final = 60.0
 #: Days for which the hourly statistics are computed, as the scheduler does in operation.
 _DAYS: Final = 2
@@ -44,7 +44,9 @@ def measure_pages(
     measure: Callable[[Callable[[int], object], int], Mapping[str, float]],
     say: Callable[..., None],
 ) -> dict[str, Any]:
-    """Return the percentiles of each page; ``wrong`` lists pages that were not served.
+    """Return the response time percentiles of each console page.
+
+    The key ``wrong`` lists the pages that were not served.
 
     Args:
         engine: the database with the documents.
@@ -84,7 +86,7 @@ def measure_pages(
         ) as client:
             _await_gateway(client)
             wrong: list[str] = []
-            figures: dict[str, Any] = {}
+            results: dict[str, Any] = {}
             for name, path in paths.items():
                 say("asking for the page: {name}", name=name)
 
@@ -93,8 +95,8 @@ def measure_pages(
                     if answer.status_code != httpx.codes.OK:
                         wrong.append(f"page {name}: {answer.status_code} {answer.url}")
 
-                figures[f"page, {name}"] = measure(ask, asked)
-            return figures | ({"wrong": wrong[:10]} if wrong else {})
+                results[f"page, {name}"] = measure(ask, asked)
+            return results | ({"wrong": wrong[:10]} if wrong else {})
     finally:
         supervisor.stop()
 

@@ -1,4 +1,4 @@
-"""Percentiles of measured times."""
+"""Compute percentiles of measured durations."""
 
 from __future__ import annotations
 
@@ -8,7 +8,10 @@ from statistics import quantiles
 
 
 def spread_ms(seconds: Sequence[float]) -> dict[str, float]:
-    """Return median and 99th percentile in milliseconds; empty for fewer than two values."""
+    """Return the median and 99th percentile of durations, in milliseconds.
+
+    The result is empty for fewer than two values.
+    """
     if len(seconds) < 2:
         return {}
     cuts = quantiles(seconds, n=100, method="inclusive")
@@ -16,15 +19,18 @@ def spread_ms(seconds: Sequence[float]) -> dict[str, float]:
 
 
 def asked_ms(ask: Callable[[int], object], times: int) -> dict[str, float]:
-    """Call ``ask`` repeatedly; return percentiles in milliseconds, without the first call."""
-    took = []
+    """Time repeated calls of a function and return percentiles in milliseconds.
+
+    The first call is a warm-up and is not counted.
+    """
+    durations = []
     for number in range(times + 1):
         started = time.perf_counter()
         ask(number)
-        took.append((time.perf_counter() - started) * 1000)
-    took = sorted(took[1:])
+        durations.append((time.perf_counter() - started) * 1000)
+    durations = sorted(durations[1:])
     return {
-        "p50_ms": round(took[len(took) // 2], 2),
-        "p99_ms": round(took[min(len(took) - 1, len(took) * 99 // 100)], 2),
-        "max_ms": round(took[-1], 2),
+        "p50_ms": round(durations[len(durations) // 2], 2),
+        "p99_ms": round(durations[min(len(durations) - 1, len(durations) * 99 // 100)], 2),
+        "max_ms": round(durations[-1], 2),
     }

@@ -1,4 +1,4 @@
-"""Draws line and bar charts as inline SVG. Pure functions."""
+"""Draw line and bar charts as inline SVG."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _COLOURS: Final = (
 
 
 def curves(series: Mapping[str, Any]) -> str:
-    """Return a line chart.
+    """Render a series of measurements as an SVG line chart.
 
     Args:
         series: ``name``, ``unit``, ``at`` (x values; seconds, or the unit in ``across``) and
@@ -26,12 +26,12 @@ def curves(series: Mapping[str, Any]) -> str:
     at: Sequence[float] = series["at"]
     lines: Mapping[str, Sequence[float]] = series["lines"]
     across, unit = max(at, default=0.0) or 1.0, series.get("across", "s")
-    most = max((value for line in lines.values() for value in line), default=0.0) or 1.0
+    maximum = max((value for line in lines.values() for value in line), default=0.0) or 1.0
     drawn = []
     for number, (name, line) in enumerate(lines.items()):
         points = " ".join(
-            f"{_x(instant, across):.1f},{_y(value, most):.1f}"
-            for instant, value in zip(at, line, strict=False)
+            f"{_x(position, across):.1f},{_y(value, maximum):.1f}"
+            for position, value in zip(at, line, strict=False)
         )
         colour = _COLOURS[number % len(_COLOURS)]
         drawn.append(
@@ -40,17 +40,17 @@ def curves(series: Mapping[str, Any]) -> str:
         )
     corner = _text(_WIDTH - 4, _HEIGHT - 6, f"{across:g} {unit}", "end")
     title = f"{series['name']} ({series['unit']})"
-    return _figure(title, [*_grid(most), *drawn, corner], list(lines))
+    return _figure(title, [*_grid(maximum), *drawn, corner], list(lines))
 
 
 def bars(title: str, unit: str, values: Mapping[str, float]) -> str:
     """Return a bar chart with one labelled bar for each value."""
-    most = max(values.values(), default=0.0) or 1.0
+    maximum = max(values.values(), default=0.0) or 1.0
     row, left = 22, 220
     drawn = []
     for number, (name, value) in enumerate(values.items()):
         y = number * row
-        long = max(0.0, value) / most * (_WIDTH - left - 110)
+        long = max(0.0, value) / maximum * (_WIDTH - left - 110)
         size = f"width='{long:.1f}' height='{row - 6}'"
         drawn += [
             _text(left - 8, y + 15, name, "end"),
@@ -60,11 +60,11 @@ def bars(title: str, unit: str, values: Mapping[str, float]) -> str:
     return _figure(title, drawn, [], height=max(row, len(values) * row))
 
 
-def _grid(most: float) -> list[str]:
+def _grid(maximum: float) -> list[str]:
     parts = []
     for quarter in range(5):
-        value = most * quarter / 4
-        y = _y(value, most)
+        value = maximum * quarter / 4
+        y = _y(value, maximum)
         parts.append(f"<line x1='{_LEFT}' x2='{_WIDTH}' y1='{y:.1f}' y2='{y:.1f}' stroke='#ddd'/>")
         parts.append(_text(_LEFT - 6, y + 4, f"{value:.3g}", "end"))
     return parts
@@ -94,5 +94,5 @@ def _x(value: float, across: float) -> float:
     return _LEFT + value / across * (_WIDTH - _LEFT)
 
 
-def _y(value: float, most: float) -> float:
-    return (1 - value / most) * (_HEIGHT - _BOTTOM - 8) + 8
+def _y(value: float, maximum: float) -> float:
+    return (1 - value / maximum) * (_HEIGHT - _BOTTOM - 8) + 8

@@ -1,8 +1,8 @@
-"""Measures the relay: from intake notices to confirmed delivery notices.
+"""Measure the relay's throughput from intake notices to confirmed delivery notices.
 
-The time runs from the first notice that a worker takes to the last acknowledgement; bodies and
-intake notices are stored before. Every package is distinct, signed and fully validated, recorded in
-PostgreSQL, and announced to one of fifty systems.
+The time runs from the first notice that a worker consumes to the last acknowledgement. Bodies and
+intake notices are stored beforehand. Every package is distinct, signed and fully validated,
+recorded in PostgreSQL, and announced to one of fifty systems.
 """
 
 from __future__ import annotations
@@ -27,18 +27,18 @@ SYSTEMS: Final = 50
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RelayBench:
-    """Parameters of a run."""
+    """The parameters of the relay benchmark."""
 
     docs: int
     size_bytes: int  #: size of the attachment after Base64 encoding
     workers: int
-    examiners: int = 1  #: validation processes of each worker; 0: the worker validates itself
+    examiners: int = 1  #: inspection processes per worker; 0: inspect in the worker
     second_opinion: bool = True
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FanoutBench:
-    """Parameters of a run with circulars to every office."""
+    """The parameters of the benchmark that sends circulars to every office."""
 
     docs: int
     offices: int
@@ -47,10 +47,12 @@ class FanoutBench:
 
 
 def run(bench: RelayBench, where: Servers, home: Path) -> dict[str, Any]:
-    """Measure the relay once and return the figures; ``lost`` and ``duplicated`` must be 0.
+    """Run the relay benchmark once and return its results.
+
+    The counters ``lost`` and ``duplicated`` must be 0.
 
     Raises:
-        AxisError: ``bench.servers-in-use``: the servers hold work of somebody else.
+        AxisError: ``bench.servers-in-use``: the servers hold messages of another installation.
     """
     filled, worked, counted = _measure(
         where,
@@ -61,7 +63,7 @@ def run(bench: RelayBench, where: Servers, home: Path) -> dict[str, Any]:
         relay=RelaySettings(workers=bench.workers, examiners=bench.examiners),
         second_opinion=bench.second_opinion,
     )
-    figures: dict[str, Any] = {
+    results: dict[str, Any] = {
         "docs_per_s": round(bench.docs / worked.seconds, 1),
         "seconds": round(worked.seconds, 2),
         "docs": bench.docs,
@@ -76,15 +78,15 @@ def run(bench: RelayBench, where: Servers, home: Path) -> dict[str, Any]:
         **losses(counted, packages=bench.docs, deliveries=bench.docs),
         "series": [_rate(worked, "packages"), *worked.series],
     }
-    figures["wrong"] = problems_in(figures, demands_load=_fills_machine(bench.workers))
-    return figures
+    results["wrong"] = problems_in(results, demands_load=_fills_machine(bench.workers))
+    return results
 
 
 def run_scaling(bench: RelayBench, where: Servers, home: Path) -> dict[str, Any]:
-    """Measure the relay with one worker, two, and so on to ``bench.workers``.
+    """Run the relay benchmark with each number of workers from 1 to ``bench.workers``.
 
     Raises:
-        AxisError: ``bench.servers-in-use``: the servers hold work of somebody else.
+        AxisError: ``bench.servers-in-use``: the servers hold messages of another installation.
     """
     runs = [
         run(replace(bench, workers=number), where, home / str(number))
@@ -121,10 +123,10 @@ def run_scaling(bench: RelayBench, where: Servers, home: Path) -> dict[str, Any]
 
 
 def run_fanout(bench: FanoutBench, where: Servers, home: Path) -> dict[str, Any]:
-    """Measure circulars to every office and return the figures.
+    """Run the benchmark that sends circulars to every office, and return its results.
 
     Raises:
-        AxisError: ``bench.servers-in-use``: the servers hold work of somebody else.
+        AxisError: ``bench.servers-in-use``: the servers hold messages of another installation.
     """
     filled, worked, counted = _measure(
         where,
@@ -136,7 +138,7 @@ def run_fanout(bench: FanoutBench, where: Servers, home: Path) -> dict[str, Any]
         to_all=True,
     )
     rows = bench.docs * bench.offices
-    figures: dict[str, Any] = {
+    results: dict[str, Any] = {
         "deliveries_per_s": round(rows / worked.seconds, 1),
         "seconds": round(worked.seconds, 2),
         "docs": bench.docs,
@@ -149,8 +151,8 @@ def run_fanout(bench: FanoutBench, where: Servers, home: Path) -> dict[str, Any]
         **losses(counted, packages=bench.docs, deliveries=rows),
         "series": [_rate(worked, "circulars"), *worked.series],
     }
-    figures["wrong"] = problems_in(figures, demands_load=False)
-    return figures
+    results["wrong"] = problems_in(results, demands_load=False)
+    return results
 
 
 def _measure(
@@ -181,18 +183,18 @@ def _measure(
 
 
 def losses(counted: Counted, *, packages: int, deliveries: int) -> dict[str, int]:
-    """Return how many packages and deliveries were refused, lost and duplicated. Pure."""
+    """Count the packages and deliveries that were refused, lost or duplicated."""
     missing = packages - counted.accepted - counted.refused
-    untold = deliveries - min(counted.deliveries, counted.notices)
+    unnotified = deliveries - min(counted.deliveries, counted.notices)
     return {
         "refused": counted.refused,
-        "lost": max(missing, untold, 0),
+        "lost": max(missing, unnotified, 0),
         "duplicated": max(counted.deliveries, counted.notices, deliveries) - deliveries,
     }
 
 
 def _costs(worked: Worked, units: int) -> dict[str, Any]:
-    """Return processor time per unit by stage and process, peak memory and bytes written."""
+    """Return the CPU time per unit by stage and process, peak memory and bytes written."""
     stages = sorted(worked.stage_s.items(), key=lambda item: -item[1])
     return {
         "stage_ms": {name: round(seconds * 1000 / units, 4) for name, seconds in stages},
@@ -205,10 +207,10 @@ def _fills_machine(workers: int) -> bool:
 
 
 def _rate(worked: Worked, what: str) -> dict[str, Any]:
-    """Return the throughput in each second, as a curve."""
+    """Return the throughput in each second as a series for a line chart."""
     done = [0] * (int(worked.seconds) + 1)
-    for instant, judged in worked.progress:
-        done[min(int(instant), len(done) - 1)] += judged
+    for elapsed_s, validated in worked.progress:
+        done[min(int(elapsed_s), len(done) - 1)] += validated
     return {
         "name": f"{what} done",
         "unit": f"{what}/s",

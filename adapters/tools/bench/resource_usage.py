@@ -1,7 +1,7 @@
-"""Samples what a run uses: processor and memory by process, bytes written, busy cores.
+"""Sample the CPU time, memory and disk writes of the processes in a benchmark.
 
-A thread takes a sample twice a second. A process is counted with all its child processes. Values at
-an instant between two samples are interpolated.
+A thread takes a sample twice a second. A process is counted with all its child processes. Values
+between two samples are interpolated.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ _PAGE: Final = os.sysconf("SC_PAGE_SIZE")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Look:
-    """One sample of the counters."""
+    """One sample of the CPU, memory and disk counters."""
 
     at: float  #: monotonic clock, in seconds
     busy_s: float  #: sum over all cores since the machine was started
@@ -39,7 +39,10 @@ class _Look:
 
 @dataclass(slots=True)
 class Watch:
-    """Samples the given processes while its ``with`` block runs; :meth:`add` adds more."""
+    """A context manager that samples the resource usage of the given processes.
+
+    :meth:`add` adds more processes.
+    """
 
     pids: dict[str, int] = field(default_factory=dict)
     alone: frozenset[int] = frozenset(
@@ -70,7 +73,7 @@ class Watch:
         self.pids = {**self.pids, **pids}
 
     def look(self) -> None:
-        """Take a sample now."""
+        """Take a sample of the resource counters now."""
         busy, idle = _machine_s()
         children = _children()
         cpu, mib = {}, {}
@@ -92,12 +95,14 @@ class Watch:
     def figures(
         self, *, units: int, since: float | None = None, until: float | None = None
     ) -> dict[str, Any]:
-        """Return what was used; processor time of all other processes is ``others``.
+        """Summarise the resource usage between two points in time.
+
+        The CPU time of all processes that are not monitored is reported as ``others``.
 
         Args:
             units: number of packages or deliveries by which processor time is divided.
-            since: instant of the monotonic clock; None: the first sample.
-            until: instant of the monotonic clock; None: now.
+            since: a monotonic clock value, or None for the first sample.
+            until: a monotonic clock value, or None for now.
         """
         if until is None:
             self.look()
@@ -114,7 +119,7 @@ class Watch:
             "busy_share": round(busy / (busy + idle), 3) if busy + idle else 0.0,
             "cpu_ms": {name: round(s * 1000 / max(units, 1), 3) for name, s in used.items()},
             "peak_mib": {
-                name: round(max(look.mib.get(name, 0.0) for look in self._looks), 1)
+                name: round(max(sample.mib.get(name, 0.0) for sample in self._looks), 1)
                 for name in names
             },
             "written_mib": round((last.written_kib - first.written_kib) / 1024, 1),
@@ -132,17 +137,17 @@ class Watch:
         early, late = self._looks[quarter : 2 * quarter], self._looks[-quarter:]
 
         def middle(looks: list[_Look], name: str) -> float:
-            return median(look.mib.get(name, 0.0) for look in looks)
+            return median(sample.mib.get(name, 0.0) for sample in looks)
 
         return {name: round(middle(late, name) - middle(early, name), 1) for name in self.pids}
 
     def series(self) -> list[dict[str, Any]]:
-        """Return busy cores and memory of each process over time, as curves."""
-        looks = self._looks[:: max(1, -(-len(self._looks) // POINTS))]
-        if len(looks) < 2:
+        """Return the CPU and memory use of each process over time, for line charts."""
+        samples = self._looks[:: max(1, -(-len(self._looks) // POINTS))]
+        if len(samples) < 2:
             return []
-        began = looks[0].at
-        pairs = list(pairwise(looks))
+        began = samples[0].at
+        pairs = list(pairwise(samples))
         cores = {
             name: [
                 round((b.cpu_s.get(name, 0) - a.cpu_s.get(name, 0)) / (b.at - a.at), 3)
@@ -151,8 +156,8 @@ class Watch:
             for name in self.pids
         }
         cores["all"] = [round((b.busy_s - a.busy_s) / (b.at - a.at), 3) for a, b in pairs]
-        at = [round(look.at - began, 2) for look in looks]
-        memory = {name: [round(look.mib.get(name, 0.0), 1) for look in looks] for name in self.pids}
+        at = [round(sample.at - began, 2) for sample in samples]
+        memory = {name: [round(sample.mib.get(name, 0.0), 1) for sample in samples] for name in self.pids}
         return [
             {"name": "cores in use", "unit": "cores", "at": at[1:], "lines": cores},
             {"name": "memory", "unit": "MiB", "at": at, "lines": memory},
@@ -162,21 +167,21 @@ class Watch:
         while not self._end.wait(EVERY_S):
             self.look()
 
-    def _at(self, instant: float) -> _Look:
-        """Return the counters at an instant, interpolated between two samples."""
-        place = bisect_left([look.at for look in self._looks], instant)
+    def _at(self, timestamp: float) -> _Look:
+        """Return the counters at a given time, interpolated between two samples."""
+        place = bisect_left([sample.at for sample in self._looks], timestamp)
         if place == 0:
             return self._looks[0]
         if place == len(self._looks):
             return self._looks[-1]
         a, b = self._looks[place - 1], self._looks[place]
-        share = (instant - a.at) / (b.at - a.at)
+        share = (timestamp - a.at) / (b.at - a.at)
 
         def between(start: float, end: float) -> float:
             return start + (end - start) * share
 
         return _Look(
-            at=instant,
+            at=timestamp,
             busy_s=between(a.busy_s, b.busy_s),
             idle_s=between(a.idle_s, b.idle_s),
             written_kib=round(between(a.written_kib, b.written_kib)),
@@ -188,7 +193,7 @@ class Watch:
 
 
 def cpu_s(pid: int) -> float:
-    """Return the processor seconds of a process; 0 if it has ended."""
+    """Return the CPU time of a process in seconds, or 0 if it has ended."""
     return _cpu_s(pid, with_ended=False)
 
 
@@ -215,7 +220,10 @@ def _cpu_s(pid: int, *, with_ended: bool) -> float:
 
 
 def _private_mib(pid: int) -> float:
-    """Return the resident memory of a process without file mappings, in MiB; 0 if it has ended."""
+    """Return the resident memory of a process in MiB, excluding file mappings.
+
+    The result is 0 if the process has ended.
+    """
     try:
         words = Path(f"/proc/{pid}/statm").read_text().split()
     except OSError:

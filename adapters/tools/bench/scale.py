@@ -1,7 +1,7 @@
-"""Calculates the machines that a given traffic needs, from measured figures.
+"""Estimate the machines that a given traffic volume needs, from measured values.
 
-Each figure names its source: a measurement, or an assumption, which is marked as one. The results
-for the measuring machine are compared with what was measured on it.
+Each input names its source, which is either a measurement or a marked assumption. The estimates for
+the benchmark machine are compared with the values measured on it.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _TB: Final = 1e12
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Figure:
-    """An input of the calculation."""
+    """An input of the capacity model, with its unit and source."""
 
     value: float
     unit: str
@@ -76,7 +76,7 @@ FIGURES: Final[Mapping[str, Figure]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Load:
-    """The traffic that follows from a number of packages per month."""
+    """The traffic volume derived from a number of packages per month."""
 
     per_month: float
 
@@ -93,7 +93,10 @@ class Load:
 
     @property
     def deliveries(self) -> float:
-        """Average deliveries of a package: a document has several, a status one."""
+        """The average number of deliveries per package.
+
+        A document has several deliveries, and a status has one.
+        """
         statuses = _of("share of statuses")
         return (1 - statuses) * _of("receivers of a document") + statuses
 
@@ -119,7 +122,7 @@ class Load:
         )
 
     def a_year(self, of_package: float) -> float:
-        """Return the amount per year of something of which each package has ``of_package``."""
+        """Convert an amount per package into the amount per year."""
         return self.per_day * 365 * of_package
 
 
@@ -135,7 +138,10 @@ def processor_ms(load: Load) -> dict[str, float]:
 
 
 def need(load: Load) -> dict[str, Any]:
-    """Return the resources that a load needs; each key names its unit."""
+    """Estimate the resources that a traffic volume requires.
+
+    Each key names its unit.
+    """
     cores = {
         name: load.per_second * ms / 1000 / _of("use of a core")
         for name, ms in processor_ms(load).items()
@@ -172,7 +178,7 @@ def need(load: Load) -> dict[str, Any]:
 
 
 def limits(load: Load) -> dict[str, float]:
-    """Return the used share of each component that cannot be scaled out."""
+    """Return the utilisation of each component that cannot be scaled out."""
     wanted = need(load)
     return {
         "notary: it alone gives places": wanted["entries_per_s_busy"] / _of("notary, most"),
@@ -193,7 +199,7 @@ def most_per_month(load: Load) -> tuple[str, float]:
 
 
 def checks() -> Iterator[tuple[str, float, float]]:
-    """Yield name, calculated value and measured value of figures that were measured as well."""
+    """Yield the name, estimate and measured value of each cross-check of the model."""
     whole = (
         sum(_of(name) for name in ("relay", "notary", "PostgreSQL", "RabbitMQ"))
         + _of("offices of the bench")
@@ -207,7 +213,7 @@ def checks() -> Iterator[tuple[str, float, float]]:
 
 
 def markdown() -> str:
-    """Return the tables of ``docs/operate/capacity.md``, and the figures behind them."""
+    """Render the tables of ``docs/operate/capacity.md`` and their inputs as Markdown."""
     nation, hundred = (Load(per_month=NATION_PER_MONTH * times) for times in (1, 100))
     lines = ["| what | the nation | 100 nations |", "|---|---|---|"]
     for_nation, for_hundred = need(nation), need(hundred)
@@ -229,8 +235,8 @@ def markdown() -> str:
     for name, share in sorted(limits(nation).items(), key=lambda item: -used[item[0]]):
         lines.append(f"| {name} | {share:.2%} | {used[name]:.0%} |")
     lines += ["", "| checked | the model says | measured | ratio |", "|---|---|---|---|"]
-    for name, says, measured in checks():
-        lines.append(f"| {name} | {_number(says)} | {_number(measured)} | {says / measured:.2f} |")
+    for name, estimate, measured in checks():
+        lines.append(f"| {name} | {_number(estimate)} | {_number(measured)} | {estimate / measured:.2f} |")
     lines += ["", "| figure | value | from |", "|---|---|---|"]
     for name, figure in FIGURES.items():
         value = f"{_number(figure.value)} {figure.unit}".strip()

@@ -1,4 +1,4 @@
-"""Measures search, trace and console pages in a database of generated documents."""
+"""Measure search, trace and console pages in a database of generated documents."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from axis.store.statistics import backlog_of_now, count_hour, traffic
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SearchBench:
-    """Parameters of a run."""
+    """The parameters of the search benchmark."""
 
     docs: int = 100_000  #: generated documents
     asked: int = 200  #: how often each query is run
@@ -38,39 +38,42 @@ class SearchBench:
 
 
 def run(bench: SearchBench, pg: str, home: Path, say: Callable[..., None]) -> dict[str, Any]:
-    """Generate documents, run all queries, and return the figures (keys name the unit)."""
+    """Generate documents, run all search queries and return the results.
+
+    The keys of the results name their units.
+    """
     with own_database(pg) as url:
         engine = open_engine(url.replace("postgresql://", "postgresql+psycopg://", 1))
         try:
             upgrade(engine)
-            figures: dict[str, Any] = {"docs": bench.docs, "offices": bench.offices}
+            results: dict[str, Any] = {"docs": bench.docs, "offices": bench.offices}
             with Watch({"bench": os.getpid(), **server_pids({"postgresql": home})}) as watch:
-                figures |= generate(engine, docs=bench.docs, offices=bench.offices, say=say)
-                figures |= _ask(engine, bench, say)
-                figures |= measure_pages(
+                results |= generate(engine, docs=bench.docs, offices=bench.offices, say=say)
+                results |= _ask(engine, bench, say)
+                results |= measure_pages(
                     engine, home, _paths(engine), asked=bench.asked, measure=asked_ms, say=say
                 )
                 used = watch.figures(units=bench.docs)
-                return {"wrong": [], **figures, **used, "series": watch.series()}
+                return {"wrong": [], **results, **used, "series": watch.series()}
         finally:
             engine.dispose()
 
 
 def _ask(engine: sa.Engine, bench: SearchBench, say: Callable[..., None]) -> dict[str, Any]:
-    chance = random.Random(2026)  # noqa: S311  it chooses questions
+    rng = random.Random(2026)  # noqa: S311  only picks test queries
     now = datetime.now(UTC)
     with reading(engine) as connection:
         packages = connection.execute(
             sa.text("select id, sign from package tablesample bernoulli (:share) limit :count"),
             {"share": min(100.0, 300.0 * bench.asked / bench.docs), "count": bench.asked},
         ).all()
-    days = (timedelta(days=chance.randrange(1, 200)) for _ in range(10**9))
+    days = (timedelta(days=rng.randrange(1, 200)) for _ in range(10**9))
 
     def words(count: int, begin: int, end: int) -> str:
-        return " ".join(chance.choice(WORDS[begin:end]) for _ in range(count))
+        return " ".join(rng.choice(WORDS[begin:end]) for _ in range(count))
 
     def wanted(kind: str, number: int) -> Wanted:
-        office = f"{chance.randrange(min(BUSY, bench.offices)):020x}"
+        office = f"{rng.randrange(min(BUSY, bench.offices)):020x}"
         row = packages[number % len(packages)]
         match kind:
             case "number":
@@ -82,7 +85,7 @@ def _ask(engine: sa.Engine, bench: SearchBench, say: Callable[..., None]) -> dic
             case "rarer words":
                 return Wanted(text=words(3, 8, len(WORDS)))
             case "rare word":
-                return Wanted(text=f"tu{chance.randrange(bench.docs // 50 + 100)}")
+                return Wanted(text=f"tu{rng.randrange(bench.docs // 50 + 100)}")
             case "no such word":
                 return Wanted(text=f"{words(1, 0, 4)} khongcotrongdanhsach")
             case "office":
@@ -93,25 +96,25 @@ def _ask(engine: sa.Engine, bench: SearchBench, say: Callable[..., None]) -> dic
                 until = now - next(days)
                 return Wanted(text=words(2, 4, 40), since=until - timedelta(days=30), until=until)
             case _:
-                return Wanted(text=words(2, 0, 20), standing=chance.choice(list(Standing)))
+                return Wanted(text=words(2, 0, 20), standing=rng.choice(list(Standing)))
 
     kinds = (
         "number", "id", "common words", "rarer words", "rare word", "no such word", "office",
         "words and office", "words and days", "words and state",
     )  # fmt: skip
-    figures: dict[str, Any] = {}
+    results: dict[str, Any] = {}
     for kind in kinds:
         say("asking for: {kind}", kind=kind)
 
         def ask(number: int, kind: str = kind) -> None:
             find(engine, wanted(kind, number))
 
-        figures[f"search, {kind}"] = asked_ms(ask, bench.asked)
-    figures["trace"] = asked_ms(
+        results[f"search, {kind}"] = asked_ms(ask, bench.asked)
+    results["trace"] = asked_ms(
         lambda number: gather(engine, packages[number % len(packages)].sign), bench.asked
     )
-    figures |= _pages(engine, now)
-    return figures
+    results |= _pages(engine, now)
+    return results
 
 
 def _pages(engine: sa.Engine, now: datetime) -> dict[str, Any]:
@@ -131,8 +134,8 @@ def _pages(engine: sa.Engine, now: datetime) -> dict[str, Any]:
 
 
 def _paths(engine: sa.Engine) -> dict[str, Callable[[int], str]]:
-    """Return name → function that returns path and query of the n-th request for a page."""
-    chance = random.Random(2027)  # noqa: S311  it chooses questions
+    """Map each console page to a function that returns the URL of its n-th request."""
+    rng = random.Random(2027)  # noqa: S311  only picks test queries
     with reading(engine) as connection:
         packages = connection.execute(
             sa.text("select id, sign from package where accepted order by digest limit 100")
@@ -144,7 +147,7 @@ def _paths(engine: sa.Engine) -> dict[str, Callable[[int], str]]:
     return {
         "overview": lambda _: "/",
         "search, number": lambda n: search(q=packages[n % len(packages)].sign, all="1"),
-        "search, words": lambda _: search(q=" ".join(chance.choices(WORDS[4:40], k=2))),
+        "search, words": lambda _: search(q=" ".join(rng.choices(WORDS[4:40], k=2))),
         "search, nothing asked": lambda _: "/search",
         "document": lambda n: f"/document/{packages[n % len(packages)].id}",
         "stuck": lambda _: "/stuck",

@@ -1,4 +1,4 @@
-"""Provides a measurement with servers, a separate database and clean queues."""
+"""Provide a benchmark with servers, a separate database and empty queues."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ OWN_QUEUES: Final = (INTAKE_QUEUE, INTAKE_EXPRESS_QUEUE, PARKED_QUEUE, UNROUTED_
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Servers:
-    """The servers that a measurement uses."""
+    """The RabbitMQ and PostgreSQL servers that a benchmark uses."""
 
     amqp: str
     pg: str
@@ -45,7 +45,7 @@ class Servers:
 
 @contextmanager
 def servers(amqp: str | None, pg: str | None, home: Path) -> Iterator[Servers]:
-    """Use the given servers; start private ones for those that are None.
+    """Yield the given servers, starting a private server for each URL that is None.
 
     Raises:
         NoRabbitMQError, NoPostgreSQLError: the server is not installed.
@@ -72,7 +72,7 @@ def installation(
     second_opinion: bool,
     systems: Iterable[str],
 ) -> Iterator[Settings]:
-    """Give the settings of an empty installation; delete its database and queues afterwards.
+    """Yield the settings of an empty installation, then delete its database and queues.
 
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a

@@ -1,4 +1,4 @@
-"""Runs a gateway, a relay and a notary for a measurement over HTTP."""
+"""Run a gateway, a relay and a notary for the HTTP benchmarks."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ from axis.workers.serve.prepare import prepare
 from axis.workers.serve.processes import serve_notary
 from axis.workers.serve.supervise import Supervisor
 
-#: Time limit for the first answer of the gateway.
+#: Time limit for the first response of the gateway.
 START_S: Final = 30.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Serving:
-    """An installation whose processes run."""
+    """A running installation for the HTTP benchmarks."""
 
     settings: Settings
     country: Country
@@ -41,7 +41,10 @@ class Serving:
     supervisor: Supervisor
 
     async def until_ready(self) -> None:
-        """Wait until the gateway answers and judges packages (422 for one that is not edXML)."""
+        """Wait until the gateway responds and validates packages.
+
+        The probe is a package that is not edXML, for which the gateway returns 422.
+        """
         gateway, until = self.settings.gateway, time.monotonic() + START_S
         while True:
             try:
@@ -61,14 +64,18 @@ class Serving:
 def serving(
     where: Servers, home: Path, country: Country, *, examiners: int = 0, scheduler: bool = False
 ) -> Iterator[Serving]:
-    """Run an axis whose offices poll over HTTP; it may not answer yet when the block begins.
+    """Run an installation whose offices poll over HTTP.
+
+    The gateway may not respond yet when the block begins.
 
     Args:
         where: the servers to use.
         home: folder of the installation.
         country: the offices and their systems.
-        examiners: validation processes of the relay; 0: it validates itself.
-        scheduler: run the scheduler too, as a long run needs and a short one would notice.
+        examiners: number of inspection processes of the relay. With 0, the relay inspects packages
+            itself.
+        scheduler: whether to run the scheduler too. A long run needs it, but it would distort a
+            short run.
 
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a

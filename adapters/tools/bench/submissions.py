@@ -1,6 +1,7 @@
-"""Measures submissions over HTTP: signed packages over kept connections until their result.
+"""Measure the submission of signed packages over persistent HTTP connections.
 
-Another server that speaks HTTP can be measured in turn, with requests that were prepared for it.
+Each submission is timed until its verdict. Another HTTP server can be measured alternately, with
+requests that were prepared for it.
 """
 
 from __future__ import annotations
@@ -27,20 +28,20 @@ from axis.errors import AxisError
 from axis.store.engine import open_engine
 from axis.workers.process import loop_factory
 
-#: Receiving offices, and the systems that serve them.
+#: Numbers of receiving offices and of the systems that serve them.
 OFFICES: Final = 128
 SYSTEMS: Final = 16
 #: Packages that are sent first and not counted.
 WARM_UP: Final = 100
-#: What the processes do after the last answer, such as signing the log, is counted for this long.
+#: Work after the last response, such as signing the log, is counted for this long.
 SETTLE_S: Final = 2.0
-#: How each signed receipt begins.
+#: The prefix of every signed receipt.
 _RECEIPT: Final = b"c2sp.org/tlog-proof"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Target:
-    """A server to measure."""
+    """An HTTP server to benchmark."""
 
     host: str
     port: int
@@ -51,19 +52,22 @@ class Target:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SubmissionsBench:
-    """Parameters of a run."""
+    """The parameters of the HTTP submission benchmark."""
 
     docs: int  #: packages for each number of connections
     size_bytes: int  #: size of the attachment after Base64 encoding
     connections: Sequence[int]
-    examiners: int = 1  #: validation processes of the relay; 0: it validates itself
-    receipts: bool = False  #: answers bring signed receipts, which are fetched again afterwards
+    examiners: int = 1  #: inspection processes of the relay; 0: inspect in the relay
+    receipts: bool = False  #: request signed receipts, and fetch them again afterwards
     beside: Target | None = None
     requests: Path | None = None  #: for the other server; see :func:`read_requests`
 
 
 class Request(NamedTuple):
-    """A request; the right answer has a status below 300 and contains all ``names``."""
+    """An HTTP request to send in a benchmark.
+
+    A correct response has a status below 300 and contains all ``names``.
+    """
 
     method: str
     path: str
@@ -75,7 +79,7 @@ class Request(NamedTuple):
 
 @dataclass(slots=True)
 class Answered:
-    """What came back."""
+    """The correct responses, failure count and timings of a batch of requests."""
 
     seconds: float = 0.0
     took_s: list[float] = field(default_factory=list)
@@ -86,7 +90,9 @@ class Answered:
 def run(
     bench: SubmissionsBench, where: Servers, home: Path, say: Callable[..., None]
 ) -> dict[str, Any]:
-    """Measure and return the figures; ``wrong`` lists the reasons why they are invalid.
+    """Run the HTTP submission benchmark and return its results.
+
+    The key ``wrong`` lists the reasons why the results are invalid.
 
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
@@ -118,10 +124,10 @@ def run(
                 count=bench.docs,
                 connections=connections,
             )
-            row, answers = _measured(runner, ours, fresh, connections)
+            row, responses = _measured(runner, ours, fresh, connections)
             row = {"connections": connections, "package_bytes": len(fresh[0].body), **row}
             if bench.receipts:
-                fetches = [_fetch(reply) for reply in answers.right]
+                fetches = [_fetch(reply) for reply in responses.right]
                 row["receipts"], _ = _measured(runner, ours, fetches, connections)
             if bench.beside is not None:
                 prepared = list(islice(others, bench.docs))
@@ -133,11 +139,11 @@ def run(
 def read_requests(source: Path, path: str, count: int) -> list[Request]:
     """Return the first ``count`` requests that were prepared for another server.
 
-    Each one is a line with an id that the right answer contains, the media type and the length of
-    the body, with tabs between, and then the body.
+    Each request is a line followed by the body. The line has three tab-separated fields: an id that
+    the correct response contains, the media type and the length of the body.
 
     Raises:
-        AxisError: ``bench.requests``: there are fewer, or one has another form.
+        AxisError: ``bench.requests``: the file has too few requests, or one is malformed.
     """
     requests = []
     with source.open("rb") as file:
@@ -181,24 +187,24 @@ def _target_of(axis: Serving, where: Servers) -> Target:
 def _measured(
     runner: asyncio.Runner, target: Target, requests: Sequence[Request], connections: int
 ) -> tuple[dict[str, Any], Answered]:
-    """Send the requests; return the figures and the answers."""
+    """Send the requests and return the statistics and the responses."""
     with Watch(target.pids) as watch:
-        answers = runner.run(_send(target, requests, connections=connections))
+        responses = runner.run(_send(target, requests, connections=connections))
         time.sleep(SETTLE_S)
         used = watch.figures(units=len(requests))["cpu_ms"]
     del used["others"]
-    figures = {
-        "per_s": round(len(requests) / answers.seconds, 1),
-        **spread_ms(answers.took_s),
+    results = {
+        "per_s": round(len(requests) / responses.seconds, 1),
+        **spread_ms(responses.took_s),
         "cpu_ms": {**used, "all": round(sum(used.values()), 3)},
-        "wrong": answers.wrong,
+        "wrong": responses.wrong,
     }
-    return figures, answers
+    return results, responses
 
 
 async def _send(target: Target, requests: Iterable[Request], *, connections: int) -> Answered:
-    """Send each request when the one before it on its connection is answered."""
-    answers, waiting, clock = Answered(), iter(requests), time.perf_counter
+    """Send the requests over parallel connections, one at a time on each connection."""
+    responses, waiting, clock = Answered(), iter(requests), time.perf_counter
 
     async def connection() -> None:
         client = await open_client(target.host, target.port, target.token)
@@ -211,17 +217,17 @@ async def _send(target: Target, requests: Iterable[Request], *, connections: int
                 media=request.media,
                 prefer=request.prefer,
             )
-            answers.took_s.append(clock() - began)
+            responses.took_s.append(clock() - began)
             if reply.status < 300 and all(name in reply.body for name in request.names):
-                answers.right.append(reply)
+                responses.right.append(reply)
             else:
-                answers.wrong += 1
+                responses.wrong += 1
         client.close()
 
     began = clock()
     await asyncio.gather(*(connection() for _ in range(connections)))
-    answers.seconds = clock() - began
-    return answers
+    responses.seconds = clock() - began
+    return responses
 
 
 def _stored(runner: asyncio.Runner, axis: Serving) -> Counted:
@@ -235,10 +241,10 @@ def _stored(runner: asyncio.Runner, axis: Serving) -> Counted:
 def _figures(
     bench: SubmissionsBench, rows: list[dict[str, Any]], counted: Counted, total: int
 ) -> dict[str, Any]:
-    # The package by which the gateway showed that it is ready was refused; offices that poll get
-    # no notices.
+    # Discount the refused package that was sent as a readiness probe. Offices that poll get no
+    # notices.
     counted = replace(counted, refused=counted.refused - 1, notices=counted.deliveries)
-    figures = {
+    results = {
         "docs": bench.docs,
         "examiners": bench.examiners,
         "submissions": rows,
@@ -250,4 +256,4 @@ def _figures(
         for part in (row, row.get("receipts", {}), row.get("beside", {}))
         if part.get("wrong")
     ]
-    return {**figures, "wrong": problems_in(figures, demands_load=False) + wrong}
+    return {**results, "wrong": problems_in(results, demands_load=False) + wrong}

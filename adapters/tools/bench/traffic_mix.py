@@ -1,10 +1,10 @@
-"""Plans the traffic of one day: number and size of the packages, receivers, and answers.
+"""Plan the number, sizes, receivers and status replies of one day's packages.
 
-In July 2025 the national axis and VDXP carried 2.8 million packages in 31 days: 90,323 a day. Of
+In July 2025 the national axis and VDXP carried 2.8 million packages in 31 days, or 90,323 a day. Of
 these, 61 % are statuses of about 2 kB. Of the documents, 60 % have 30 kB, 30 % 200 kB, 9 % 1 MB and
-1 % 10 MB; each goes to 3.6 offices on average. Here every status answers a delivery of the same
-day: an answering office sends 01 (arrived) and then 03 (registered), so often that statuses make up
-61 %.
+1 % 10 MB. Each goes to 3.6 offices on average. Here every status replies to a delivery of the same
+day. A replying office sends 01 (arrived) and then 03 (registered), and enough offices reply for
+statuses to make up 61 %.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ ANSWERS: Final = ("01", "03")  #: status codes that an answering office sends, i
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DocumentPlan:
-    """A document that is to be sent."""
+    """The sender, receivers and size of a document that a benchmark will send."""
 
     number: int
     sender: str  #: OrganId
@@ -34,7 +34,7 @@ class DocumentPlan:
 
 
 def plan(scale: float, codes: Sequence[str], *, seed: int = 1) -> list[DocumentPlan]:
-    """Return the documents of a day or of a part of it; equal seeds give equal plans.
+    """Plan the documents of a day, or of a fraction of it, reproducibly for each seed.
 
     The numbers of documents by size and by receivers are fixed, so that two runs have the same
     load. Only the order, the senders and the receivers are random.
@@ -44,17 +44,17 @@ def plan(scale: float, codes: Sequence[str], *, seed: int = 1) -> list[DocumentP
         codes: codes of the offices that send and receive; more than ten.
         seed: seed of the random generator.
     """
-    chance = random.Random(seed)  # noqa: S311  not used for security
+    rng = random.Random(seed)  # noqa: S311  not used for security
     packages = round(DAY * scale)
     documents = max(1, round(packages * (1 - STATUSES)))
     sizes = _shared_out(documents)
-    many = [RECIPIENTS[number % len(RECIPIENTS)] for number in range(documents)]
-    chance.shuffle(sizes)
-    chance.shuffle(many)
-    answers = _spread((packages - documents) // len(ANSWERS), sum(many))
+    receiver_counts = [RECIPIENTS[number % len(RECIPIENTS)] for number in range(documents)]
+    rng.shuffle(sizes)
+    rng.shuffle(receiver_counts)
+    answers = _spread((packages - documents) // len(ANSWERS), sum(receiver_counts))
     plans = []
-    for number, (size, count) in enumerate(zip(sizes, many, strict=True)):
-        sender, *to = chance.sample(codes, count + 1)
+    for number, (size, count) in enumerate(zip(sizes, receiver_counts, strict=True)):
+        sender, *to = rng.sample(codes, count + 1)
         plans.append(
             DocumentPlan(
                 number=number,
@@ -74,6 +74,6 @@ def _shared_out(documents: int) -> list[int]:
 
 
 def _spread(chosen: int, places: int) -> Iterator[bool]:
-    """Yield for each of ``places`` whether it is chosen; the chosen ones are spread evenly."""
+    """Yield ``places`` booleans, of which ``chosen`` are true and evenly spaced."""
     for place in range(places):
         yield (place + 1) * chosen // places > place * chosen // places

@@ -1,4 +1,4 @@
-"""Creates many active message types for a measurement, as renamed copies of the dossier type."""
+"""Create many active message types for a benchmark, as copies of the dossier type."""
 
 from __future__ import annotations
 

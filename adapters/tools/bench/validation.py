@@ -1,7 +1,7 @@
-"""Measures the validation of one signed package against the minimal cost of verifying it.
+"""Compare the validation time of a signed package with the minimum cost of verifying it.
 
-The minimum (``bare``) is what no verifier can skip: parse, exclusive C14N, SHA-256 and one RSA-2048
-verification. Both run alternately on the same bytes in the same run.
+The minimum (``bare``) is the work that no verifier can skip: parsing, exclusive C14N, SHA-256 and
+one RSA-2048 verification. Both run alternately on the same bytes in the same run.
 """
 
 from __future__ import annotations
@@ -52,10 +52,11 @@ def run(
     types: int = 0,
     versions: int = 3,
 ) -> Iterator[dict[str, Any]]:
-    """Yield a row for each size: median times in milliseconds, their ratio, the peak memory.
+    """Yield the median validation times, their ratio and the peak memory for each size.
 
-    With ``types`` the same package is also validated by a relay that has that many further message
-    types, each in ``versions`` versions, and by one without; a dossier is measured as well.
+    Times are in milliseconds. With ``types``, the same package is also validated with that many
+    additional message types, each in ``versions`` versions, and without them. A dossier is measured
+    as well.
     """
     with tempfile.TemporaryDirectory() as folder:
         now = datetime.now(UTC)
@@ -112,7 +113,7 @@ def run(
 
 
 def _measure(work: dict[str, Callable[[], object]], seconds: float) -> dict[str, float]:
-    """Run all functions in turn for ``seconds``; return the median duration of each in seconds."""
+    """Run the functions alternately for ``seconds`` and return each median in seconds."""
     taken: dict[str, list[float]] = {name: [] for name in work}
     end = time.perf_counter() + seconds
     while time.perf_counter() < end or len(taken["bare"]) < 5:
@@ -162,9 +163,9 @@ def _examine_once(pipe: Any) -> None:
 
 
 def resident(name: str) -> int | None:
-    """Return a memory figure of this process in bytes, by its name in /proc/self/status.
+    """Return a memory counter of this process from ``/proc/self/status``, in bytes.
 
-    None where the system has no such file.
+    The result is None if the operating system has no such file.
     """
     status = Path("/proc/self/status")
     if not status.exists():

@@ -1,4 +1,4 @@
-"""Checks whether the figures of a run are valid: nothing lost, machine busy, durable database."""
+"""Check that a benchmark lost nothing, kept the machine busy and committed durably."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ SHORTEST_S: Final = 2.0
 _NONE_OF: Final = ("lost", "duplicated", "refused")
 
 
-def problems_in(figures: Mapping[str, Any], *, demands_load: bool) -> list[str]:
-    """Return the reasons why figures are invalid; empty if they are valid. Pure.
+def problems_in(results: Mapping[str, Any], *, demands_load: bool) -> list[str]:
+    """Return the reasons why benchmark results are invalid, or an empty list.
 
     Args:
-        figures: figures of a run.
+        results: results of a run.
         demands_load: whether the run was meant to keep all cores busy.
     """
-    wrong = [f"{name}: {figures[name]}" for name in _NONE_OF if figures.get(name)]
-    busy, seconds = figures.get("busy_share"), figures.get("seconds", 0.0)
+    wrong = [f"{name}: {results[name]}" for name in _NONE_OF if results.get(name)]
+    busy, seconds = results.get("busy_share"), results.get("seconds", 0.0)
     if demands_load and busy is not None and seconds >= SHORTEST_S and busy < 1 - IDLE_SHARE:
         idle = round(100 * (1 - busy))
         wrong.append(f"the machine was idle for {idle} % of the time: it was not loaded")

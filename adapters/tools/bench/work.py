@@ -1,4 +1,4 @@
-"""Fills the intake queue, runs relay workers until it is empty, and counts the results."""
+"""Fill the intake queue, run relay workers until it is empty, and count the results."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ _WINDOW: Final = 400
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Filled:
-    """What was published to the intake queue."""
+    """A summary of the packages that were published to the intake queue."""
 
     packages: int
     package_bytes: int  #: size of the last package
@@ -44,7 +44,7 @@ class Filled:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Worked:
-    """What the workers did between taking the first notice and acknowledging the last."""
+    """The statistics of the relay workers, from the first notice to the last acknowledgement."""
 
     seconds: float
     done: int
@@ -70,7 +70,7 @@ class _BatchReport(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Counted:
-    """Numbers of rows in the database and of notices in the receivers' queues."""
+    """The numbers of database rows and of notices in the receivers' queues."""
 
     accepted: int
     refused: int
@@ -215,14 +215,14 @@ def _worker(settings: Settings, results: Queue[_BatchReport], number: int) -> No
                 began=outcome.began,
                 ended=outcome.ended,
                 judged=outcome.accepted + outcome.refused,
-                cpu_s=time.process_time() - idle,
+                cpu_s=time.process_time() - idle_cpu_s,
                 stage_s=outcome.stages.cpu_s,
             )
         )
 
     sys.setswitchinterval(SWITCH_S)  # as in a production worker
     worker = open_worker(settings, told=told)
-    idle = time.process_time()
+    idle_cpu_s = time.process_time()
 
     with worker.examiners:
         run_until_signal(worker.run)

@@ -1,1 +1,1 @@
-"""Fault tests: injects faults under load and counts lost and duplicated documents."""
+"""Inject faults under load and count the lost and duplicated documents."""

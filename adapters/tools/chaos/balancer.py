@@ -1,4 +1,4 @@
-"""A minimal TCP load balancer: forwards each connection to the first server that accepts it.
+"""A minimal TCP load balancer that forwards to the first server that accepts.
 
 ``python -m adapters.tools.chaos.balancer PORT HOST:PORT …`` runs on each simulated machine in place
 of the HAProxy of a real installation: see ``deploy/cluster/haproxy.cfg``.

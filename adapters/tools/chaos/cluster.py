@@ -1,9 +1,9 @@
 """A high-availability installation on three simulated machines.
 
 Each machine runs a RabbitMQ node, a PostgreSQL server (one is the primary) and a Swift node. Two
-machines also run a gateway, a relay, a courier, a notary and a clock; one notary and one clock are
-active, the others stand by. All run as separate processes in the network namespace of their
-machine.
+machines also run a gateway, a relay, a webhook sender, a notary and a scheduler. One notary and one
+scheduler are active, and the others stand by. All run as separate processes in the network
+namespace of their machine.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ _BUCKET: Final = "axis"
 
 @dataclass(slots=True, kw_only=True)
 class Cluster(Installation):
-    """The three machines with their servers and processes."""
+    """A cluster of three simulated machines with their servers and processes."""
 
     home: Path
     network: Network
@@ -86,21 +86,22 @@ class Cluster(Installation):
             return False
 
     def await_whole(self) -> float:
-        """Wait until the cluster is whole again; return how long that took, in seconds.
+        """Wait until the cluster is healthy again, and return the wait in seconds.
 
         Raises:
-            ClusterError: it is not whole after two minutes.
+            ClusterError: the cluster is not healthy after two minutes.
         """
         began = monotonic()
         until(self.is_whole, "the cluster", self.machine(self.primary))
         return monotonic() - began
 
     def fail_over(self) -> str:
-        """Promote the most advanced standby and let the other follow it; return its machine.
+        """Promote the most advanced PostgreSQL standby and return the name of its machine.
 
-        For a primary that is lost for good: see the procedure in ``docs/operate/cluster.md``.
+        The other standby then follows it. This is the procedure in ``docs/operate/cluster.md`` for
+        a primary that is permanently lost.
         """
-        # 1. The most advanced standby has every answered COMMIT: each waited for one of the two.
+        # 1. The most advanced standby has every acknowledged COMMIT, as each waited for a standby.
         candidates = [name for name in self.standbys if self.postgresql[name].is_running]
         promoted = max(candidates, key=lambda name: self.postgresql[name].received())
         # 2. It becomes the primary, and requires no synchronous copy until a standby follows it.
@@ -135,7 +136,7 @@ class Cluster(Installation):
 
 @contextmanager
 def running_cluster(home: Path) -> Iterator[Cluster]:
-    """Create the cluster and start everything; remove it at the end of the block.
+    """Create and start the cluster, and remove it at the end of the block.
 
     Raises:
         AxisError: ``chaos.no-network``: network namespaces cannot be created here.
@@ -234,18 +235,21 @@ def _has_bucket(server: PrivateSwift) -> bool:
 
 
 def _settings(network: Network, password: str, home: Path) -> Settings:
-    """Return the settings that all machines share; each adds its own folder and addresses."""
+    """Return the base settings that all machines of the cluster share.
+
+    Each machine adds its own folder and addresses.
+    """
     home.mkdir(parents=True)
     addresses = [machine.address for machine in network.machines.values()]
     hosts = "&".join(f"host={address}:5432" for address in addresses)
     # With these options a server that vanished is noticed within seconds, not minutes.
-    patience = (
+    timeouts = (
         "target_session_attrs=read-write&connect_timeout=2&tcp_user_timeout=6000"
         "&keepalives_idle=3&keepalives_interval=1&keepalives_count=3"
     )
     return Settings(
         home=str(home),
-        database=DatabaseSettings(url=f"postgresql://{USER}:{password}@/axis?{hosts}&{patience}"),
+        database=DatabaseSettings(url=f"postgresql://{USER}:{password}@/axis?{hosts}&{timeouts}"),
         amqp=AmqpSettings(url=_amqp(addresses, password), publish_timeout_s=5),
         bodies=BodiesSettings(
             url=f"s3://{_BUCKET}/bodies",
@@ -304,7 +308,7 @@ def _balancer(addresses: list[str]) -> tuple[str, ...]:
 
 
 def _balance(stack: ExitStack, network: Network, home: Path) -> None:
-    """Start a balancer outside the cluster: the simulated offices also read the body store."""
+    """Start a load balancer outside the cluster, so the offices can read the body store."""
     outside = Outside()
     beside = {"balancer": _balancer([machine.address for machine in network.machines.values()])}
     units = Units(outside, home, (), beside)
@@ -314,11 +318,11 @@ def _balance(stack: ExitStack, network: Network, home: Path) -> None:
 
 
 class Outside(Machine):
-    """The host of the simulated offices: the network namespace of this process."""
+    """The host of the simulated offices, which is the network namespace of this process."""
 
     def __init__(self) -> None:
         super().__init__("outside", OUTSIDE, "", "")
 
     def run(self, *argv: str) -> list[str]:
-        """Return the command unchanged: it runs in the namespace of this process."""
+        """Return the command unchanged, because it runs in the namespace of this process."""
         return list(argv)

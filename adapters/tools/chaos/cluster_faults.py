@@ -1,8 +1,8 @@
-"""The faults of a cluster run.
+"""The faults that a cluster test injects.
 
-Each function injects one fault and returns a function that repairs it and returns whether the fault
-really happened. Between the two calls the installation has to work without what failed. A fault
-includes the steps that an operator takes during it, such as promoting a standby.
+Each function injects one fault and returns a repair function, which returns whether the fault
+really happened. Between the two calls, the installation has to work without the failed component. A
+fault includes the steps that an operator takes during it, such as promoting a standby.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ _PACKAGES: Final = ("axis", "adapters", "migrations", "xsd")
 
 
 def kill_process(process: str) -> Callable[[Cluster], Repair]:
-    """Return the fault that kills a process of the axis; the other machine must take over.
+    """Return a fault that kills an axis process, so that the other machine takes over.
 
-    Of the notaries and clocks the active one is killed.
+    For the notary and the scheduler, the active instance is killed.
     """
 
     def happen(cluster: Cluster) -> Repair:
@@ -82,7 +82,7 @@ def kill_swift(cluster: Cluster) -> Repair:
 
 
 def kill_standby(cluster: Cluster) -> Repair:
-    """Kill one PostgreSQL standby; the other one receives what is written meanwhile."""
+    """Kill one PostgreSQL standby, leaving the other to receive new writes."""
     node = cluster.postgresql[cluster.standbys[0]]
     node.kill()
     gone = not node.is_running
@@ -185,7 +185,7 @@ def lose_primary_machine(cluster: Cluster) -> Repair:
 
 def restart_all(cluster: Cluster) -> Repair:
     """Restart every server and process in turn, each with an orderly shutdown."""
-    by_themselves = True
+    stopped_cleanly = True
     for name in NAMES:
         cluster.rabbitmq[name].stop()
         cluster.rabbitmq[name].start()
@@ -199,9 +199,9 @@ def restart_all(cluster: Cluster) -> Repair:
         cluster.await_whole()
     for name in WORKING:
         for process in PROCESSES:
-            by_themselves = cluster.units[name].restart(process) and by_themselves
+            stopped_cleanly = cluster.units[name].restart(process) and stopped_cleanly
             _await_process(cluster, name, process)
-    return lambda: by_themselves
+    return lambda: stopped_cleanly
 
 
 def upgrade_all(cluster: Cluster) -> Repair:
@@ -246,7 +246,7 @@ def _source_of(process_id: int | None) -> Path | None:
     return Path(paths[0].partition(b"=")[2].decode()) if paths else None
 
 
-#: All faults in the order in which they run; each starts on a cluster that is whole.
+#: All faults in the order in which they run. Each starts on a healthy cluster.
 FAULTS: Final[Mapping[str, Callable[[Cluster], Repair]]] = {
     "gateway killed": kill_process("gateway"),
     "relay killed": kill_process("relay"),

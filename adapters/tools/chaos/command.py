@@ -1,4 +1,4 @@
-"""``axis chaos``: break an axis on purpose and count what was lost."""
+"""The ``axis chaos`` commands, which inject faults and count lost documents."""
 
 from __future__ import annotations
 

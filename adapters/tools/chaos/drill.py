@@ -1,4 +1,7 @@
-"""Runs each fault on a cluster under load; reports losses, duplicates and recovery times."""
+"""Run each fault on a cluster under load, and report losses and recovery times.
+
+Duplicated documents are reported as well.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +48,7 @@ class FaultOutcome:
         float | None
     )  #: until a document that was sent after the fault arrived; None: never
     stalled_s: float  #: longest time without an arrival, from the fault to full recovery
-    whole_s: float  #: from the start of the repair until the cluster was whole
+    whole_s: float  #: from the start of the repair until the cluster was healthy
 
     def to_json(self) -> dict[str, Any]:
         """Return the outcome as a JSON object."""
@@ -56,14 +59,14 @@ class FaultOutcome:
 
 @dataclass(slots=True)
 class DrillReport(Report):
-    """The results of a run."""
+    """The results of a cluster fault drill."""
 
     outcomes: list[FaultOutcome] = field(default_factory=list)
     wanted: tuple[str, ...] = tuple(FAULTS)
 
     @property
     def verdict(self) -> str:
-        """PASS, FAIL, or INVALID if a fault did not really happen."""
+        """The overall result, PASS or FAIL, or INVALID if a fault did not really happen."""
         if self.wrong:
             return "FAIL"
         happened = {outcome.fault for outcome in self.outcomes if outcome.happened}
@@ -82,7 +85,7 @@ class DrillReport(Report):
 
 
 class Arrivals:
-    """Records when documents arrive at the offices, to a tenth of a second."""
+    """A recorder of the times at which documents arrive, to a tenth of a second."""
 
     def __init__(self, offices: Offices) -> None:
         self._truth = offices.truth
@@ -90,13 +93,13 @@ class Arrivals:
         self._times = [time.monotonic()]
 
     async def watch(self) -> None:
-        """Check for arrivals until cancelled."""
+        """Poll for newly arrived documents until cancelled."""
         while True:
             self.look()
             await asyncio.sleep(_LOOK_S)
 
     def look(self) -> None:
-        """Record the time if something has arrived since the last call."""
+        """Record the current time if a document has arrived since the last call."""
         count = self._truth.kept.total()
         if count != self._count:
             self._count = count
@@ -108,7 +111,7 @@ class Arrivals:
         return max(later - before for before, later in pairwise(within))
 
     def has_arrived(self, digests: set[bytes]) -> bool:
-        """Return whether one of these packages has arrived at an office."""
+        """Return whether any of the given packages has arrived at an office."""
         return any(digest in digests for _, digest in list(self._truth.kept))
 
 
@@ -239,7 +242,7 @@ def _line(outcome: FaultOutcome) -> str:
 
 
 def _verify_ledger(cluster: Cluster, report: DrillReport) -> None:
-    """Verify the ledger on each machine: entries, the machine's tiles, and the bodies."""
+    """Verify the ledger entries, tiles and bodies on each machine."""
     report.figures["ledger_verified"] = True
     for name in WORKING:
         # The standby notary publishes checkpoints a little later.

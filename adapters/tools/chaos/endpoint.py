@@ -1,6 +1,6 @@
-"""The HTTPS webhook endpoint of a simulated system, to which the courier pushes notices.
+"""Serve the HTTPS webhook endpoint of a simulated system.
 
-This system learns of deliveries only from the notices: it never polls its mailbox.
+This system learns of deliveries only from webhook notifications. It never polls its mailbox.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ SIGNS_CERTIFICATES: Final = x509.KeyUsage(
 
 
 class Endpoint:
-    """Receives notices and keeps the ids of deliveries that were not fetched yet."""
+    """A webhook endpoint that collects the ids of deliveries that are not fetched yet."""
 
     def __init__(self, folder: Path, port: int, *, host: str = "127.0.0.1") -> None:
         self.url = f"https://{host}:{port}/notices"
@@ -66,7 +66,7 @@ class Endpoint:
         self._server = _Server(config)
 
     async def serve(self, stop: asyncio.Event) -> None:
-        """Accept notices until ``stop`` is set."""
+        """Accept webhook notifications until ``stop`` is set."""
         serving = asyncio.create_task(self._server.serve())
         await stop.wait()
         self._server.should_exit = True
@@ -80,7 +80,7 @@ class Endpoint:
 
 
 class _Server(uvicorn.Server):
-    """A server that installs no signal handlers."""
+    """A uvicorn server that installs no signal handlers."""
 
     @contextmanager
     def capture_signals(self) -> Iterator[None]:
@@ -89,7 +89,7 @@ class _Server(uvicorn.Server):
 
 
 def _certify(folder: Path, host: str) -> tuple[Path, Path]:
-    """Create a self-signed certificate for this address; return the files of it and its key."""
+    """Create a self-signed certificate for a host and return the certificate and key paths."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "Soak endpoint")])
     now = datetime.now(UTC)

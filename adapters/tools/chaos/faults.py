@@ -1,4 +1,4 @@
-"""The faults of a soak run.
+"""The faults that a soak test injects.
 
 Each function injects one fault, ends it, and returns whether it really happened.
 """
@@ -28,9 +28,9 @@ SPAN_S: Final = (1.0, 4.0)
 
 
 def kill_process(name: str) -> Callable[[SoakInstallation, random.Random], bool]:
-    """Return the fault that kills a process of the axis; the supervisor restarts it."""
+    """Return a fault that kills an axis process, which the supervisor then restarts."""
 
-    def kill(installation: SoakInstallation, _chance: random.Random) -> bool:
+    def kill(installation: SoakInstallation, _rng: random.Random) -> bool:
         # It may still be restarting after the previous fault.
         _until(lambda: name in installation.supervisor.process_ids())
         pid = installation.supervisor.process_ids().get(name)
@@ -60,12 +60,12 @@ def kill_postgresql(installation: SoakInstallation, chance: random.Random) -> bo
     return gone and installation.postgresql.is_running
 
 
-def cut_rabbitmq(installation: SoakInstallation, _chance: random.Random) -> bool:
+def cut_rabbitmq(installation: SoakInstallation, _rng: random.Random) -> bool:
     """Reset all connections to RabbitMQ."""
     return _until(lambda: installation.amqp.cut() > 0)
 
 
-def cut_postgresql(installation: SoakInstallation, _chance: random.Random) -> bool:
+def cut_postgresql(installation: SoakInstallation, _rng: random.Random) -> bool:
     """Reset all connections to PostgreSQL."""
     return _until(lambda: installation.database.cut() > 0)
 
@@ -85,10 +85,10 @@ def blackhole_postgresql(installation: SoakInstallation, chance: random.Random) 
     return _drop_bytes(installation.database, Mode.BLACKHOLE, chance)
 
 
-def _drop_bytes(proxy: Proxy, mode: Mode, chance: random.Random) -> bool:
+def _drop_bytes(proxy: Proxy, mode: Mode, rng: random.Random) -> bool:
     before = proxy.seen.swallowed_bytes
     proxy.mode = mode
-    _last(chance)
+    _last(rng)
     # After the previous fault, all processes may be waiting to connect again.
     dropped = _until(lambda: proxy.seen.swallowed_bytes > before)
     proxy.mode = Mode.PASS
@@ -96,8 +96,8 @@ def _drop_bytes(proxy: Proxy, mode: Mode, chance: random.Random) -> bool:
     return dropped
 
 
-def lose_commit(installation: SoakInstallation, _chance: random.Random) -> bool:
-    """Let a COMMIT take effect and drop its answer."""
+def lose_commit(installation: SoakInstallation, _rng: random.Random) -> bool:
+    """Let a COMMIT take effect but drop the database's response."""
     before = installation.database.seen.lost_commits
     installation.database.lose_next_commit()
     return _until(lambda: installation.database.seen.lost_commits > before)
@@ -120,7 +120,7 @@ def hide_bodies(installation: SoakInstallation, chance: random.Random) -> bool:
     aside = bodies.with_name("bodies.aside")
     bodies.rename(aside)
     bodies.mkdir(exist_ok=True)  # the mount point
-    open_bodies(installation.settings)  # as a process does that starts now
+    open_bodies(installation.settings)  # like a process that starts now
     _last(chance)
     shutil.rmtree(bodies)  # mounting hides what was written there
     aside.rename(bodies)
@@ -138,7 +138,7 @@ def delete_queues(installation: SoakInstallation, chance: random.Random) -> bool
     return there and installation.rabbitmq.is_running
 
 
-def run_ahead(installation: SoakInstallation, _chance: random.Random) -> bool:
+def run_ahead(installation: SoakInstallation, _rng: random.Random) -> bool:
     """Run one round of a scheduler whose clock is a year ahead."""
     settings = installation.settings
     sealer = open_sealer(settings)
@@ -197,12 +197,12 @@ FAULTS: Final[Mapping[str, Callable[[SoakInstallation, random.Random], bool]]] =
 }
 
 
-def _last(chance: random.Random) -> None:
-    time.sleep(chance.uniform(*SPAN_S))
+def _last(rng: random.Random) -> None:
+    time.sleep(rng.uniform(*SPAN_S))
 
 
 def _until(condition: Callable[[], bool], *, timeout_s: float = 30.0) -> bool:
-    """Wait for a condition; return whether it became true in time."""
+    """Wait for a condition and return whether it became true before the timeout."""
     until = time.monotonic() + timeout_s
     while time.monotonic() < until:
         if condition():

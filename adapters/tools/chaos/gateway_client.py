@@ -1,4 +1,4 @@
-"""A client of the axis's HTTP API, as the system of an office uses it."""
+"""A client of the axis's HTTP API for the simulated eOffice systems."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ _LATER: Final = (429, 503)
 
 
 class GatewayUnavailableError(Exception):
-    """The gateway did not answer, or asked to retry later."""
+    """An error raised when the gateway does not respond or asks to retry later."""
 
 
 class UnexpectedAnswerError(Exception):
-    """An answer that the API must never give."""
+    """An error raised for a response that the API must never send."""
 
 
 class GatewayClient:
@@ -36,17 +36,17 @@ class GatewayClient:
         await self._client.aclose()
 
     async def submit(self, package: bytes) -> bool | None:
-        """Submit a package; return whether it was accepted, or None if that is not decided yet.
+        """Submit a package and return whether it was accepted, or None if it is pending.
 
         Raises:
-            GatewayUnavailableError: it is unknown whether it was taken; send it again.
-            UnexpectedAnswerError: the answer is not valid.
+            GatewayUnavailableError: it is unknown whether the package arrived. Send it again.
+            UnexpectedAnswerError: the response is not valid.
         """
         headers = {"content-type": "application/xml", "prefer": "wait=3"}
-        answer = await self._call(
+        response = await self._call(
             "POST", "/packages", (201, 202, 422), content=package, headers=headers
         )
-        return {201: True, 202: None, 422: False}[answer.status_code]
+        return {201: True, 202: None, 422: False}[response.status_code]
 
     async def waiting(self) -> list[UUID]:
         """Return the ids of the deliveries in the system's mailbox.
@@ -54,8 +54,8 @@ class GatewayClient:
         Raises:
             GatewayUnavailableError, UnexpectedAnswerError: the mailbox could not be read.
         """
-        answer = await self._call("GET", "/mailbox", (200,), params={"limit": 50, "wait": 0})
-        return [UUID(item["delivery_id"]) for item in answer.json()["items"]]
+        response = await self._call("GET", "/mailbox", (200,), params={"limit": 50, "wait": 0})
+        return [UUID(item["delivery_id"]) for item in response.json()["items"]]
 
     async def fetch(self, delivery_id: UUID) -> bytes | None:
         """Return the bytes of a delivery, or None if the delivery has ended.
@@ -63,15 +63,15 @@ class GatewayClient:
         Raises:
             GatewayUnavailableError, UnexpectedAnswerError: the bytes could not be fetched.
         """
-        answer = await self._call("GET", f"/deliveries/{delivery_id}/body", (200, 409, 410))
-        if answer.status_code == 200:
-            return answer.content
-        if answer.json()["code"] != "delivery.over":
-            raise UnexpectedAnswerError(answer.text)
+        response = await self._call("GET", f"/deliveries/{delivery_id}/body", (200, 409, 410))
+        if response.status_code == 200:
+            return response.content
+        if response.json()["code"] != "delivery.over":
+            raise UnexpectedAnswerError(response.text)
         return None
 
     async def confirm(self, delivery_id: UUID) -> None:
-        """Confirm a delivery; this is idempotent.
+        """Confirm a delivery idempotently.
 
         Raises:
             GatewayUnavailableError, UnexpectedAnswerError: it is unknown whether the confirmation
@@ -83,13 +83,13 @@ class GatewayClient:
         self, method: str, path: str, expected: tuple[int, ...], **rest: Any
     ) -> httpx.Response:
         try:
-            answer = await self._client.request(method, path, **rest)
+            response = await self._client.request(method, path, **rest)
         except httpx.TransportError as error:
             raise GatewayUnavailableError(repr(error)) from error
-        if answer.status_code in _LATER:
-            raise GatewayUnavailableError(answer.text[:200])
-        if answer.status_code not in expected:
+        if response.status_code in _LATER:
+            raise GatewayUnavailableError(response.text[:200])
+        if response.status_code not in expected:
             raise UnexpectedAnswerError(
-                f"{method} {path}: {answer.status_code} {answer.text[:300]}"
+                f"{method} {path}: {response.status_code} {response.text[:300]}"
             )
-        return answer
+        return response

@@ -1,4 +1,4 @@
-"""The private installation of a soak run: servers, offices and processes."""
+"""Set up the servers, offices and processes of a private installation for a soak test."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ SERVED: Final = {code: f"soak-{number % len(SYSTEMS)}" for number, code in enume
 
 @dataclass(slots=True, kw_only=True)
 class Installation:
-    """An installation as the simulated offices use it."""
+    """The addresses and credentials that the simulated offices use in a fault test."""
 
     settings: Settings  #: with the addresses by which the offices reach the servers
     signer: Signer
@@ -68,12 +68,12 @@ class Installation:
     gateways: tuple[str, ...]  #: URLs of the gateways
     tokens: Mapping[str, str]  #: system → its token for the HTTP API
     reform: Reform
-    endpoint: Endpoint  #: of the systems with a webhook
+    endpoint: Endpoint  #: webhook endpoint of the simulated systems
 
 
 @dataclass(slots=True, kw_only=True)
 class SoakInstallation(Installation):
-    """An installation on one machine, with proxies before RabbitMQ and PostgreSQL."""
+    """An installation on one machine, with proxies in front of RabbitMQ and PostgreSQL."""
 
     rabbitmq: PrivateRabbitMQ
     postgresql: PrivatePostgreSQL
@@ -84,7 +84,7 @@ class SoakInstallation(Installation):
 
 @contextmanager
 def running_installation(home: Path) -> Iterator[SoakInstallation]:
-    """Create the installation and start its processes; end them with the block.
+    """Create the installation and run its processes for the duration of the block.
 
     Raises:
         NoRabbitMQError, NoPostgreSQLError: the server is not installed.
@@ -165,7 +165,7 @@ def _through(proxy: Proxy, url: str) -> str:
 def prepare_offices(
     engine: sa.Engine, settings: Settings, endpoint: Endpoint
 ) -> tuple[Signer, Mapping[str, str]]:
-    """Record the offices and systems of a run; return the sender's signer and all tokens."""
+    """Record the test offices and systems, and return the sender's signer and all tokens."""
     now = datetime.now(UTC).replace(microsecond=0)
     lines = ["code,name,level,parent_code", f"{SENDER},Soak sender,provincial,"]
     lines += [f"{code},Soak receiver,central," for code, _ in SYSTEMS.values()]

@@ -1,4 +1,4 @@
-"""Simulates machines in a network, each as a Linux network namespace with its own address.
+"""Simulate networked machines as Linux network namespaces with their own addresses.
 
 This process enters a new namespace with a bridge that connects the machines. Unplugging a machine
 sets its link down. The network of the host is not affected. Needs root and Linux.
@@ -24,7 +24,7 @@ OUTSIDE: Final = f"{_PREFIX}1"  #: address of the simulated offices
 
 
 class Machine:
-    """A simulated machine."""
+    """A simulated machine with its own network namespace."""
 
     def __init__(self, name: str, address: str, namespace: str, plug: str) -> None:
         self.name = name
@@ -41,12 +41,14 @@ class Machine:
         _ip("link", "set", self.link, "down")
 
     def plug(self) -> None:
-        """Connect the machine again."""
+        """Reconnect the machine to the network."""
         _ip("link", "set", self.link, "up")
 
 
 class Network:
-    """The machines and their network; use as a context manager, before any thread is started.
+    """A context manager that creates the simulated machines and their network.
+
+    Enter it before any thread is started.
 
     Raises:
         AxisError: ``chaos.no-network``: this process may not create namespaces, or the system has
@@ -74,12 +76,12 @@ class Network:
                 _ip("netns", "add", namespace)
                 _ip("link", "add", machine.link, "type", "veth", "peer", "eth0", "netns", namespace)
                 _ip("link", "set", machine.link, "master", _BRIDGE, "up")
-                for words in (
+                for arguments in (
                     ("address", "add", f"{machine.address}/24", "dev", "eth0"),
                     ("link", "set", "eth0", "up"),
                     ("link", "set", "lo", "up"),
                 ):
-                    _ip("-n", namespace, *words)
+                    _ip("-n", namespace, *arguments)
         except BaseException:
             self.__exit__(None, None, None)
             raise
@@ -113,18 +115,18 @@ def _forget_dead() -> None:
 
 
 def _forget(namespace: str) -> None:
-    words = ["ip", "netns", "delete", namespace]
-    subprocess.run(words, capture_output=True, check=False)
+    arguments = ["ip", "netns", "delete", namespace]
+    subprocess.run(arguments, capture_output=True, check=False)
 
 
-def _ip(*words: str) -> None:
+def _ip(*arguments: str) -> None:
     try:
-        subprocess.run(["ip", *words], check=True, capture_output=True, text=True)
+        subprocess.run(["ip", *arguments], check=True, capture_output=True, text=True)
     except FileNotFoundError as error:
         raise AxisError(
             "chaos.no-network", reason="the program ip (iproute2) is not installed"
         ) from error
     except subprocess.CalledProcessError as error:
         raise AxisError(
-            "chaos.no-network", reason=f"ip {' '.join(words)}: {error.stderr.strip()}"
+            "chaos.no-network", reason=f"ip {' '.join(arguments)}: {error.stderr.strip()}"
         ) from error

@@ -1,7 +1,7 @@
-"""The RabbitMQ and PostgreSQL servers of a simulated machine.
+"""Run the RabbitMQ and PostgreSQL servers of a simulated machine.
 
-Each has its own folder, listens on the address of its machine, and ends with the run even if that
-is killed: see ``axis/operations/embedded/keeper.py``.
+Each server has its own folder and listens on the address of its machine. It stops when the test run
+ends, even if the run is killed. See ``axis/operations/embedded/keeper.py``.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ def until(condition: Callable[[], bool], what: str, machine: Machine) -> None:
     """Wait until the condition is true.
 
     Raises:
-        ClusterError: it is not true after two minutes.
+        ClusterError: the condition is still false after two minutes.
     """
     end = monotonic() + START_S
     while not condition():
@@ -90,11 +90,11 @@ class Node:
 
     @property
     def is_running(self) -> bool:
-        """Return whether its processes run."""
+        """Return whether the server's processes are running."""
         return self._lease is not None and self._lease.is_kept()
 
     def start(self) -> None:
-        """Start the server on its existing data; it may not be ready on return."""
+        """Start the server on its existing data, without waiting until it is ready."""
         self._lease = Lease.start(
             self.folder,
             self._programs(),
@@ -104,7 +104,7 @@ class Node:
         )
 
     def kill(self) -> None:
-        """Kill all its processes (SIGKILL)."""
+        """Kill all processes of the server with SIGKILL."""
         lease, self._lease = self._lease, None
         if lease is not None:
             lease.kill()
@@ -144,7 +144,7 @@ class Node:
 
 
 class RabbitMQNode(Node):
-    """A node of a RabbitMQ cluster; it pauses while it is in a minority partition."""
+    """A RabbitMQ cluster node that pauses while it is in a minority partition."""
 
     name = "RabbitMQ"
 
@@ -175,7 +175,7 @@ class RabbitMQNode(Node):
         (folder / "enabled_plugins").write_text("[].\n")
 
     def is_ready(self) -> bool:
-        """Return whether it answers on its AMQP port."""
+        """Return whether the node responds on its AMQP port."""
         try:
             with socket.create_connection((self.machine.address, 5672), timeout=2) as probe:
                 probe.sendall(b"AMQP\x00\x00\x09\x01")
@@ -257,7 +257,10 @@ class PostgreSQLNode(Node):
         self._configure()
 
     def follow(self, primary: PostgreSQLNode) -> None:
-        """Copy the data of a primary to become its standby; this server must be stopped."""
+        """Copy the data of a primary to become its standby.
+
+        This server must be stopped.
+        """
         shutil.rmtree(self.data, ignore_errors=True)
         self._as_postgres(
             "pg_basebackup",
@@ -272,18 +275,18 @@ class PostgreSQLNode(Node):
         self.execute("select pg_reload_conf()")
 
     def promote(self) -> None:
-        """Become the primary; return when the promotion is complete."""
+        """Promote this standby to primary and wait until the promotion is complete."""
         self.execute("select pg_promote(true, 60)")
 
     def demand_copies(self, standbys: Sequence[PostgreSQLNode]) -> None:
-        """Answer a COMMIT only when one of ``standbys`` has it; if empty, do not wait."""
+        """Make each COMMIT wait for one of ``standbys``, or for none if the list is empty."""
         names = ", ".join(standby.machine.name for standby in standbys)
-        said = f"ANY 1 ({names})" if standbys else ""
-        self.execute(f"alter system set synchronous_standby_names = '{said}'")
+        setting = f"ANY 1 ({names})" if standbys else ""
+        self.execute(f"alter system set synchronous_standby_names = '{setting}'")
         self.execute("select pg_reload_conf()")
 
     def is_ready(self) -> bool:
-        """Return whether it answers queries."""
+        """Return whether the server responds to queries."""
         try:
             self.execute("select 1")
         except ClusterError:
@@ -341,8 +344,8 @@ class PostgreSQLNode(Node):
         with (self.data / "postgresql.conf").open("a") as configuration:
             configuration.write(_POSTGRESQL.format(address=self.machine.address))
 
-    def _as_postgres(self, program: str, *words: str) -> None:
-        self._run(*self._as_account(), str(find_postgresql() / program), *words, env=_ENVIRONMENT)
+    def _as_postgres(self, program: str, *arguments: str) -> None:
+        self._run(*self._as_account(), str(find_postgresql() / program), *arguments, env=_ENVIRONMENT)
 
     def _as_account(self) -> list[str]:
         account = self._account
@@ -356,8 +359,8 @@ class PostgreSQLNode(Node):
     def _programs(self) -> list[Program]:
         # A killed postmaster leaves this file; the keeper has ensured that none still runs.
         (self.data / "postmaster.pid").unlink(missing_ok=True)
-        words = [*self._as_account(), str(find_postgresql() / "postgres"), "-D", str(self.data)]
-        return [self._program(*words, env=_ENVIRONMENT)]
+        arguments = [*self._as_account(), str(find_postgresql() / "postgres"), "-D", str(self.data)]
+        return [self._program(*arguments, env=_ENVIRONMENT)]
 
 
 _ENVIRONMENT: Final = {"PATH": _PATH, "LANG": "C", "LC_ALL": "C", "TZ": "UTC"}

@@ -1,8 +1,8 @@
-"""Simulates the offices of a run: one sends documents, the others receive them.
+"""Simulate one sending office and several receiving offices in a fault test.
 
-The sender retries until it has an answer. Half of the packages are submitted over HTTP, half over
-AMQP. Systems that poll or have a webhook fetch over HTTP; the others consume their queues. All keep
-their own records, independent of the axis's.
+The sender retries until it has a verdict. Half of the packages are submitted over HTTP and half
+over AMQP. Systems that poll or have a webhook fetch over HTTP, and the others consume their queues.
+All keep their own records, independent of the axis's.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ from axis.store.packages import package_by_id
 
 
 class Offices:
-    """The sending office and all receiving systems."""
+    """A simulator of the sending office and all receiving systems in a fault test."""
 
     def __init__(self, installation: Installation, *, rate: float, chance: random.Random) -> None:
         self.truth = GroundTruth()
@@ -55,7 +55,7 @@ class Offices:
         self._sealer = open_sealer(installation.settings)
 
     async def send(self, stop: asyncio.Event) -> None:
-        """Send packages at the given rate until ``stop`` is set; sometimes one is sent again."""
+        """Send packages at the configured rate until ``stop`` is set, with some duplicates."""
         number = 0
         while not stop.is_set():
             package = self._writer.write(number, self.truth)
@@ -67,7 +67,7 @@ class Offices:
             await asyncio.sleep(1 / self._rate)
 
     async def submit(self, packages: list[SentPackage]) -> None:
-        """Try once to submit each package: half over HTTP, half over AMQP."""
+        """Try once to submit each package, half over HTTP and half over AMQP."""
         await asyncio.gather(
             self._submit_by_http([package for package in packages if package.digest[0] % 2]),
             self._submit_by_bus([package for package in packages if not package.digest[0] % 2]),
@@ -93,7 +93,7 @@ class Offices:
         return GatewayClient(next(self._gateways), self._installation.tokens[system_id])
 
     def _note_answer(self, package: SentPackage, *, accepted: bool) -> None:
-        """Record an answer; report it if it is wrong or contradicts an earlier one."""
+        """Record a verdict, and report it if it is wrong or contradicts an earlier one."""
         if accepted != bool(package.to) or package.accepted not in {None, accepted}:
             self.truth.wrong.append(
                 f"{package.digest.hex()}: {accepted=}, before: {package.accepted}"
@@ -124,13 +124,13 @@ class Offices:
             self._forgive(error)
 
     async def collect(self, stop: asyncio.Event) -> None:
-        """Until ``stop`` is set, look for missing answers and resend packages that have none."""
+        """Poll for verdicts and resend the packages without one, until ``stop`` is set."""
         while not stop.is_set():
             await asyncio.sleep(4)
             await self.look_once()
 
     async def look_once(self) -> int:
-        """Look for missing answers and resend; return how many are still missing."""
+        """Poll once for verdicts, resend packages without one, and return their number."""
         missing = [package for package in self.truth.sent.values() if package.accepted is None]
         try:
             await asyncio.to_thread(self._read_answers, missing)
@@ -161,7 +161,7 @@ class Offices:
                 await asyncio.sleep(0.5)
 
     async def _fetch_all(self, system_id: str, stop: asyncio.Event) -> None:
-        """Fetch over HTTP what is in the mailbox or, for a webhook system, what was pushed."""
+        """Fetch a system's deliveries over HTTP, as listed by its mailbox or its webhook."""
         is_pushed = SYSTEMS[system_id][1] is ReceivesBy.WEBHOOK
         pushed, client = self._installation.endpoint.pushed, self._gateway_client(system_id)
         while not stop.is_set():
@@ -182,7 +182,7 @@ class Offices:
         await client.close()
 
     async def _consume(self, system_id: str, stop: asyncio.Event) -> None:
-        """Consume notices; each is acknowledged after its delivery was fetched and confirmed."""
+        """Consume notices, acknowledging each after its delivery is fetched and confirmed."""
         async with connected(self._installation.settings.amqp.url, name=system_id) as connection:
             channel = await open_channel(connection, confirms=False)
             await declare_topology(channel)
@@ -216,7 +216,7 @@ class Offices:
         confirm(self._installation.engine, self._sealer, **facts)  # type: ignore[arg-type]
 
     def _register(self, system_id: str, delivery_id: UUID, body: bytes) -> None:
-        """Record a received delivery once, and count repeated ones."""
+        """Record a received delivery once, and count any duplicates."""
         if delivery_id in self.truth.seen:
             self.truth.repeats += 1
             return
@@ -224,7 +224,7 @@ class Offices:
         self.truth.kept[system_id, hashlib.sha256(body).digest()] += 1
 
     def _forgive(self, error: BaseException) -> None:
-        """Count an outage; report any other error as wrong."""
+        """Count an error as an outage, and report it if it is an unexpected axis error."""
         self.truth.outages += 1
         if isinstance(error, AxisError) and error.fault is not Fault.OUTAGE:
             self.truth.wrong.append(str(error))

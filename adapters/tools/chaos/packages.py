@@ -1,4 +1,4 @@
-"""Writes the packages of a soak run and records what was sent, answered and received."""
+"""Generate the packages of a soak test and track their verdicts and arrivals."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ CODE_OF: Final = {code: system for system, (code, _) in SYSTEMS.items()}
 
 @dataclass(slots=True)
 class SentPackage:
-    """A package, and what its sender knows of it."""
+    """A package sent in a fault test, with its number of attempts and its verdict."""
 
     body: bytes
     to: tuple[str, ...]  #: office codes; empty if the axis must refuse the package
     recalls: bytes | None = None  #: digest of the document that it recalls
     tries: int = 0
-    accepted: bool | None = None  #: the answer of the axis; None until there is one
+    accepted: bool | None = None  #: the verdict; None while it is pending
 
     @property
     def digest(self) -> bytes:
@@ -38,26 +38,29 @@ class SentPackage:
 
 @dataclass(slots=True)
 class GroundTruth:
-    """What the offices sent and received, recorded independently of the axis."""
+    """A record of all sent and received packages, kept independently of the axis."""
 
     sent: dict[bytes, SentPackage] = field(default_factory=dict)  #: by digest
     kept: Counter[tuple[str, bytes]] = field(default_factory=Counter)  #: (system, digest) → number
     seen: set[UUID] = field(default_factory=set)  #: deliveries that an office has received
     repeats: int = 0  #: deliveries that an office received again
-    by_http: int = 0  #: answers that came over HTTP
+    by_http: int = 0  #: verdicts that were received over HTTP
     outages: int = 0  #: requests that failed because of an outage
-    wrong: list[str] = field(default_factory=list)  #: answers and errors that must never happen
+    wrong: list[str] = field(default_factory=list)  #: responses and errors that must never happen
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PackageWriter:
-    """Writes packages to ministries or a commune; some are truncated, some recall another."""
+    """A generator of random test packages, including truncated packages and recalls.
+
+    The packages are addressed to ministries or to a commune.
+    """
 
     signer: Signer
     chance: random.Random
 
     def write(self, number: int, truth: GroundTruth) -> SentPackage:
-        """Return package ``number``."""
+        """Generate a random test package with the given sequence number."""
         chance = self.chance
         if number and chance.random() < 0.02:
             whole = chance.choice(list(truth.sent.values())).body

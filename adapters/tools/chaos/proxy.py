@@ -1,4 +1,4 @@
-"""A TCP proxy that injects network faults: resets, dropped bytes, lost answers to a COMMIT.
+"""A TCP proxy that injects connection resets, dropped bytes and lost COMMIT responses.
 
 Its port stays the same while the server behind it may restart on another port.
 """
@@ -20,7 +20,7 @@ _PIECE: Final = 65536
 
 
 class Mode(StrEnum):
-    """What the proxy does with bytes."""
+    """The forwarding mode of the fault-injecting proxy."""
 
     PASS = "pass"  # noqa: S105
     BLACKHOLE = "blackhole"  #: drop bytes in both directions
@@ -29,16 +29,19 @@ class Mode(StrEnum):
 
 @dataclass(slots=True)
 class Seen:
-    """Counters that prove that a fault really happened."""
+    """The counters of a proxy, which prove that a fault really happened."""
 
     connections: int = 0
     cut: int = 0  #: reset connections
     swallowed_bytes: int = 0
-    lost_commits: int = 0  #: dropped answers to COMMIT
+    lost_commits: int = 0  #: dropped responses to COMMIT
 
 
 class Proxy:
-    """Forwards ``127.0.0.1:port`` to the local port that ``target`` returns for each connection."""
+    """A local TCP proxy that can inject network faults.
+
+    It forwards ``127.0.0.1:port`` to the local port that ``target`` returns for each connection.
+    """
 
     def __init__(self, target: Callable[[], int]) -> None:
         self.seen = Seen()
@@ -68,12 +71,12 @@ class Proxy:
         self._loop.close()
 
     def cut(self) -> int:
-        """Reset every connection; return how many there were."""
+        """Reset all connections and return their number."""
         count: int = self._call(self._cut())
         return count
 
     def lose_next_commit(self) -> None:
-        """Let the next COMMIT take effect and cut the connection before its answer."""
+        """Let the next COMMIT take effect, but reset the connection before the response."""
         self._lose_commit = True
 
     async def _listen(self) -> None:
@@ -120,15 +123,15 @@ class Proxy:
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, *, from_server: bool
     ) -> None:
         with suppress(OSError, asyncio.IncompleteReadError):
-            while piece := await reader.read(_PIECE):
+            while chunk := await reader.read(_PIECE):
                 if self.mode is Mode.BLACKHOLE or (self.mode is Mode.DEAF and from_server):
-                    self.seen.swallowed_bytes += len(piece)
+                    self.seen.swallowed_bytes += len(chunk)
                     continue
-                if from_server and self._lose_commit and COMMIT_COMPLETE in piece:
+                if from_server and self._lose_commit and COMMIT_COMPLETE in chunk:
                     self._lose_commit = False
                     self.seen.lost_commits += 1
                     break
-                writer.write(piece)
+                writer.write(chunk)
                 await writer.drain()
         writer.transport.abort()
 

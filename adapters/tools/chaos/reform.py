@@ -1,8 +1,8 @@
-"""Merges and splits communes while documents are being delivered to them.
+"""Merge and split communes while documents are being delivered to them.
 
-A document for a commune must arrive exactly once: at the system that served the commune when the
-package was judged, or at the system of a successor. Which one depends on timing, so the expected
-result is a set of possible systems.
+A document for a commune must arrive exactly once, either at the system that served the commune when
+the package was validated or at the system of a successor. Which one depends on timing, so the
+expected result is a set of possible systems.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ COMMUNES: Final = tuple(f"000.{n // 100:02d}.{n % 100:02d}.H57" for n in range(1
 
 @dataclass(slots=True)
 class Reform:
-    """The open communes, and the successors of those that were closed."""
+    """A simulator of commune reorganisations that tracks open communes and successors."""
 
     systems: Mapping[str, str]  #: commune → the system that served it at the start
     open: list[str] = field(init=False)  #: communes that still exist
@@ -38,19 +38,19 @@ class Reform:
         """Merge a commune into another, or split it between two, effective now.
 
         Raises:
-            DatabaseUnavailableError: it is unknown whether it was recorded; if so, a retry is
-                refused.
-            DirectoryRefusedError: it was recorded before.
+            DatabaseUnavailableError: it is unknown whether the change was recorded. If it was, a
+                retry is refused.
+            DirectoryRefusedError: the change was already recorded.
         """
         ended, successor, other = chance.sample(self.open, 3)
         kind = chance.choice((SuccessionKind.MERGE, SuccessionKind.SPLIT))
-        # Note it first: a COMMIT takes effect even if its answer is lost.
+        # Track the change first, because a COMMIT takes effect even if its response is lost.
         self.open.remove(ended)
         self.after[ended] = successor
         now = datetime.now(UTC)
         is_split = kind is SuccessionKind.SPLIT
         successors = (successor, other) if is_split else (successor,)
-        act = Act(
+        reorganisation = Act(
             kind=kind,
             old=(ended,),
             at=micros(now),
@@ -60,7 +60,7 @@ class Reform:
         )
         change_directory(
             engine,
-            lambda directory: plan_reorganisation(directory, [act], source="soak"),
+            lambda directory: plan_reorganisation(directory, [reorganisation], source="soak"),
             kind="succession",
             by="soak",
             at=now,

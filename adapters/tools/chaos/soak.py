@@ -1,6 +1,6 @@
-"""A soak test: load with random faults, recovery, and a count of lost and duplicated documents.
+"""Run a soak test with random faults under load, and count lost and duplicated documents.
 
-If a kind of fault never really happened, the verdict is INVALID.
+If a kind of fault never really happened, the result is INVALID.
 """
 
 from __future__ import annotations
@@ -55,18 +55,18 @@ _UNFINISHED: Final = ("held", "routed", "fetched", "parked")
 
 @dataclass(slots=True)
 class Report:
-    """The results of a soak run."""
+    """The results of a soak test."""
 
     seed: int
     minutes: float
     figures: dict[str, Any] = field(default_factory=dict)
     faults: Counter[str] = field(default_factory=Counter)  #: by kind; those that really happened
-    failed_faults: Counter[str] = field(default_factory=Counter)  #: those that did not
+    failed_faults: Counter[str] = field(default_factory=Counter)  #: faults that failed to happen
     wrong: list[str] = field(default_factory=list)
 
     @property
     def verdict(self) -> str:
-        """PASS, FAIL, or INVALID if a kind of fault never really happened."""
+        """The overall result, PASS or FAIL, or INVALID if a kind of fault never happened."""
         if self.wrong:
             return "FAIL"
         return "INVALID" if set(FAULTS) - set(self.faults) else "PASS"
@@ -93,16 +93,16 @@ def soak(
     pause_s: tuple[float, float] = (2.0, 8.0),
     say: Callable[[str], None] = lambda _line: None,
 ) -> Report:
-    """Run for ``minutes``, wait for recovery, and evaluate the run.
+    """Run the soak test for ``minutes``, wait for recovery, and evaluate the results.
 
     Raises:
         NoRabbitMQError, NoPostgreSQLError: the server is not installed.
     """
-    chance = random.Random(seed)  # noqa: S311  not used for security
+    rng = random.Random(seed)  # noqa: S311  not used for security
     report = Report(seed=seed, minutes=minutes)
     with running_installation(home) as installation:
         offices = Offices(installation, rate=rate, chance=random.Random(seed + 1))  # noqa: S311
-        asyncio.run(_run(installation, offices, report, minutes, chance, pause_s, say))
+        asyncio.run(_run(installation, offices, report, minutes, rng, pause_s, say))
         evaluate(installation, offices, report)
     return report
 
@@ -117,7 +117,7 @@ async def _run(
     say: Callable[[str], None],
 ) -> None:
     sending, receiving = asyncio.Event(), asyncio.Event()
-    mending = asyncio.create_task(_mend(installation, receiving))
+    supervising = asyncio.create_task(_mend(installation, receiving))
     senders = [
         asyncio.create_task(offices.send(sending)),
         asyncio.create_task(offices.collect(sending)),
@@ -135,7 +135,7 @@ async def _run(
         if not report.faults[name] and report.failed_faults[name] < _TRIES:
             schedule.insert(0, name)  # hidden by the effects of the previous fault; retry it
         say(f"{name}: {'yes' if happened else 'NO'}; {len(offices.truth.sent)} sent")
-        for task in (*senders, *receivers, mending):
+        for task in (*senders, *receivers, supervising):
             if task.done():
                 task.result()  # an exception in a simulated office is a bug of this test
     sending.set()
@@ -143,8 +143,8 @@ async def _run(
     await _recover(installation, offices, report, say)
     receiving.set()
     await asyncio.gather(*receivers)
-    mending.cancel()
-    await asyncio.gather(mending, return_exceptions=True)
+    supervising.cancel()
+    await asyncio.gather(supervising, return_exceptions=True)
     report.figures["parked_notices"], report.figures["unrouted_notices"] = await count_set_aside(
         installation
     )
@@ -153,10 +153,10 @@ async def _run(
 async def _recover(
     installation: SoakInstallation, offices: Offices, report: Report, say: Callable[[str], None]
 ) -> None:
-    """Wait until the axis has finished all work by itself.
+    """Wait until the axis has finished all pending work by itself.
 
-    The only intervention is what an operator does if RabbitMQ left a queue without a leader after a
-    kill: restart it. That is looked for at once, and the time limit counts from after it.
+    The only intervention is to restart RabbitMQ if a kill left a queue without a leader, as an
+    operator would. This is checked first, and the time limit starts afterwards.
     """
     installation.amqp.mode = installation.database.mode = Mode.PASS
     began = time.monotonic()
@@ -189,7 +189,7 @@ async def _mend(installation: SoakInstallation, stop: asyncio.Event) -> None:
 def count_unfinished(installation: Installation) -> int | None:
     """Return the number of open deliveries and unsequenced ledger entries.
 
-    None if the database does not answer.
+    The result is None if the database does not respond.
     """
     try:
         with transaction(installation.engine) as connection:
@@ -208,7 +208,7 @@ def count_unfinished(installation: Installation) -> int | None:
 
 
 async def all_queues_answer(installation: SoakInstallation) -> bool:
-    """Return whether all queues answer; a quorum queue without a leader does not."""
+    """Return whether all queues respond, which a quorum queue without a leader does not."""
     queues = [intake_queue(lane) for lane in Lane]
     queues += [system_queue(system, lane) for system in SYSTEMS for lane in Lane]
     try:
@@ -217,7 +217,7 @@ async def all_queues_answer(installation: SoakInstallation) -> bool:
             connected(installation.settings.amqp.url, name="soak, looks") as connection,
         ):
             channel = await open_channel(connection, confirms=False)
-            # Its data may have been deleted just now.
+            # RabbitMQ's data may have just been deleted.
             await declare_topology(channel)
             await declare_system_queues(channel, sorted(SYSTEMS))
             for queue in queues:
@@ -237,7 +237,7 @@ async def count_set_aside(installation: Installation) -> tuple[int, int]:
 
 
 def evaluate(installation: Installation, offices: Offices, report: Report) -> None:
-    """Compare what was accepted with what arrived, check the ledger, and complete the report."""
+    """Compare accepted with received packages, check the ledger and complete the report."""
     truth = offices.truth
     with transaction(installation.engine) as connection:
         rows = connection.execute(

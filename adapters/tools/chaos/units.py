@@ -1,4 +1,4 @@
-"""Runs the processes of the axis on a simulated machine and restarts them, as systemd does."""
+"""Run and restart the axis processes on a simulated machine, as systemd does."""
 
 from __future__ import annotations
 
@@ -34,7 +34,9 @@ class _Unit:
 
 
 class Units:
-    """The supervised processes of one machine; call :meth:`close` at the end.
+    """A supervisor for the processes of one simulated machine.
+
+    Call :meth:`close` at the end.
 
     Args:
         machine: where the processes run.
@@ -73,13 +75,16 @@ class Units:
                 unit.process.wait()
 
     def start(self, *names: str) -> None:
-        """Start these processes and keep them running; without names: all."""
+        """Start the named processes, or all if none are named, and keep them running."""
         for name in names or tuple(self._units):
             unit = self._units[name]
             unit.due, unit.wanted = -1.0, True  # at once
 
     def kill(self, name: str, *, stay: bool = False) -> int:
-        """Kill a process and return its id (0: none ran); it is restarted unless ``stay``."""
+        """Kill a process and return its id, or 0 if it was not running.
+
+        The process is restarted unless ``stay`` is true.
+        """
         unit = self._units[name]
         unit.wanted = not stay
         process = unit.process
@@ -90,26 +95,26 @@ class Units:
         return process.pid
 
     def kill_all(self) -> None:
-        """Kill all processes, as if the machine failed; none is restarted."""
+        """Kill all processes without restarting them, as if the machine had failed."""
         for name in self._units:
             self.kill(name, stay=True)
 
     def restart(self, name: str) -> bool:
-        """Restart a process; return whether it ended on SIGTERM without being killed."""
+        """Restart a process and return whether it exited on SIGTERM without being killed."""
         unit = self._units[name]
         unit.wanted = False
         process = unit.process
-        by_itself = True
+        stopped_cleanly = True
         if process is not None:
             process.send_signal(signal.SIGTERM)
             try:
                 process.wait(_STOP_S)
             except subprocess.TimeoutExpired:
-                by_itself = False
+                stopped_cleanly = False
                 process.kill()
                 process.wait()
         self.start(name)
-        return by_itself
+        return stopped_cleanly
 
     def process_id(self, name: str) -> int | None:
         """Return the id of a running process, or None."""

@@ -1,1 +1,1 @@
-"""The demo: a small country with its offices and systems, and one day of documents."""
+"""A demo that sends one day's documents between the offices of a small country."""

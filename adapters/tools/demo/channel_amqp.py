@@ -1,4 +1,4 @@
-"""Connects the demo's systems by AMQP, with accounts as ``axis system provision`` creates them."""
+"""Connect the demo's systems over AMQP, with accounts as from ``axis system provision``."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from axis.delivery.lanes import Lane
 
 
 class AmqpChannel(DemoChannel):
-    """Speaks AMQP as described in docs/integrate/amqp.md."""
+    """A demo channel that uses AMQP as described in docs/integrate/amqp.md."""
 
     by_amqp = True
 
@@ -73,7 +73,7 @@ class AmqpChannel(DemoChannel):
 
 
 class AmqpClient:
-    """One system's connection; matches answers to requests by their correlation id."""
+    """The AMQP client of one system, which matches responses by correlation id."""
 
     def __init__(self, user: str, channel: Any) -> None:
         self.deliveries: asyncio.Queue[AbstractIncomingMessage] = asyncio.Queue()
@@ -82,7 +82,7 @@ class AmqpClient:
         self._waiting: dict[str, asyncio.Future[AbstractIncomingMessage]] = {}
 
     async def open(self) -> None:
-        """Start consuming."""
+        """Start consuming the system's events, responses and delivery notices."""
         self._inward = await self._channel.get_exchange(IN_EXCHANGE, ensure=False)
         for name in (EVENTS, "amq.rabbitmq.reply-to"):
             queue = await self._channel.get_queue(name, ensure=False)
@@ -92,12 +92,12 @@ class AmqpClient:
             await queue.consume(self.deliveries.put)
 
     async def ask(self, request: str, **fields: object) -> AbstractIncomingMessage:
-        """Send a request and return its answer."""
+        """Send a request and return its response."""
         body = json.dumps(fields).encode()
         return await self.say(f"request.{request}", body, "application/json")
 
     async def say(self, key: str, body: bytes, content_type: str) -> AbstractIncomingMessage:
-        """Publish a message and wait for its answer."""
+        """Publish a message and wait for its response."""
         name = str(uuid4())
         self._waiting[name] = asyncio.get_running_loop().create_future()
         message = aio_pika.Message(

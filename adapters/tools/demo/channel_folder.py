@@ -1,4 +1,4 @@
-"""Connects the demo's systems by folders, with an office agent for each system.
+"""Connect the demo's systems through folders, with an office agent for each system.
 
 The demo's packages are signed already; the agents have keys but do not need them.
 """
@@ -31,26 +31,27 @@ _PATIENCE_S: Final = 45.0
 
 
 class FolderChannel(DemoChannel):
-    """Puts packages into the agents' folders, and reads what the agents deliver there."""
+    """A demo channel that exchanges packages through the office agents' folders."""
 
     async def connect(self) -> None:
-        """Create an agent for the first office of each system once the gateway answers."""
+        """Wait for the gateway, then create an agent for the first office of each system."""
         await self.axis.ready()
         self._agents = {system.system_id: _agent(self.axis, system) for system in self.axis.systems}
         self._given: set[str] = set()
         self._dropped = 0
 
     async def send(self, system_id: str, package: bytes) -> bool | Refusal:
-        """Drop a package, run the agent, and return the result by the folder in which it ended.
+        """Put a package in the outbox, run the agent and return whether it was accepted.
 
-        A file that is no valid package is refused by the agent itself.
+        The folder to which the agent moves the file gives the result. The agent itself refuses a
+        file that is not a valid package.
         """
         self._dropped += 1
         name = f"{self._dropped:03}"
         return await asyncio.to_thread(self._send, self._agents[system_id], name, package)
 
     async def receive(self, system_id: str, count: int) -> list[tuple[UUID, bytes]]:
-        """Run the agent until it has received ``count`` deliveries; read them from its folders."""
+        """Run the agent until it has received ``count`` deliveries, and return them."""
         return await asyncio.to_thread(self._receive, self._agents[system_id], count)
 
     def _send(self, agent: Agent, name: str, package: bytes) -> bool | Refusal:
@@ -96,7 +97,7 @@ def _refused(agent: Agent, name: str) -> bool | Refusal:
 
 
 def _agent(axis: DemoAxis, system: ConnectedSystem) -> Agent:
-    """Create the same files as an enrolment."""
+    """Create an office agent with the same files that an enrollment writes."""
     settings = axis.settings
     home, authority = settings.path(f"agents/{system.system_id}"), settings.path("certs")
     (home / "keys").mkdir(parents=True)

@@ -1,4 +1,4 @@
-"""Connects the demo's systems by the HTTP API, with tokens and long polling."""
+"""Connect the demo's systems through the HTTP API, with tokens and long polling."""
 
 from __future__ import annotations
 
@@ -15,29 +15,29 @@ TIMEOUT_S: Final = 60.0
 
 
 class RestChannel(DemoChannel):
-    """Speaks the HTTP API for all systems."""
+    """A demo channel that uses the HTTP API for all systems."""
 
     async def connect(self) -> None:
-        """Connect to the gateway once it answers."""
+        """Wait until the gateway responds, then connect to it."""
         await self.axis.ready()
         self._client = await self.stack.enter_async_context(
             httpx.AsyncClient(base_url=self.axis.url, timeout=TIMEOUT_S, trust_env=False)
         )
 
     async def send(self, system_id: str, package: bytes) -> bool:
-        """Submit a package and wait for its verdict; retry when the axis asks for it."""
+        """Submit a package and wait for its verdict, retrying on status 503."""
         headers = self._headers(system_id, MEDIA)
         while True:
-            answer = await self._client.post("/v1/packages", content=package, headers=headers)
-            if answer.status_code != 503:
+            response = await self._client.post("/v1/packages", content=package, headers=headers)
+            if response.status_code != 503:
                 break
             await asyncio.sleep(0.2)
-        while answer.status_code == 202 or answer.json().get("state") == "waiting":
-            where = answer.json()["links"]["self"]
-            answer = await self._client.get(f"{where}&wait=10", headers=headers)
-        if answer.status_code != 422:
-            answer.raise_for_status()
-        return bool(answer.json().get("state") == "accepted")
+        while response.status_code == 202 or response.json().get("state") == "waiting":
+            where = response.json()["links"]["self"]
+            response = await self._client.get(f"{where}&wait=10", headers=headers)
+        if response.status_code != 422:
+            response.raise_for_status()
+        return bool(response.json().get("state") == "accepted")
 
     async def receive(self, system_id: str, count: int) -> list[tuple[UUID, bytes]]:
         """Wait for deliveries, fetch and confirm them."""

@@ -1,4 +1,4 @@
-"""Connects the demo's systems by the VXP API, as present eOffice clients use it."""
+"""Connect the demo's systems through the VXP API, as existing eOffice clients do."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ TIMEOUT_S: Final = 120
 
 
 class VxpChannel(DemoChannel):
-    """Behaves like the Java client, with a shared secret for each system."""
+    """A demo channel that imitates the VXP Java client, with a secret for each system."""
 
     def __init__(self, axis: DemoAxis) -> None:
         super().__init__(axis)
@@ -41,31 +41,31 @@ class VxpChannel(DemoChannel):
             )
 
     async def connect(self) -> None:
-        """Connect to the gateway once it answers."""
+        """Wait until the gateway responds, then connect to it."""
         await self.axis.ready()
         self._client = await self.stack.enter_async_context(
             httpx.AsyncClient(base_url=f"{self.axis.url}/vxp", timeout=TIMEOUT_S, trust_env=False)
         )
 
     async def send(self, system_id: str, package: bytes) -> bool:
-        """Send a package with a short hash and an appended line end, like the client."""
-        answer = await self._ask(
+        """Send a package with a short hash and a trailing newline, like the Java client."""
+        response = await self._ask(
             system_id,
             "sendEdoc",
             package + b"\r\n",
             {"messagetype": "edoc", "hash-file": short_hex(hashlib.sha256(package).digest())},
         )
-        return bool(answer["status"] == "OK")
+        return bool(response["status"] == "OK")
 
     async def receive(self, system_id: str, count: int) -> list[tuple[UUID, bytes]]:
-        """Poll both lists until ``count`` deliveries have come."""
+        """Poll the document and status lists until ``count`` deliveries have arrived."""
         received: list[tuple[UUID, bytes]] = []
         while len(received) < count:
             for kind in ("edoc", "status"):
-                answer = await self._ask(
+                response = await self._ask(
                     system_id, "getReceivedEdocList", b"{}", {"messagetype": kind}
                 )
-                for row in answer["data"]:
+                for row in response["data"]:
                     doc_id = {"docId": row["docId"]}
                     fetched = await self._ask(system_id, "getEdoc", b"{}", doc_id)
                     done = doc_id | {"status": "done"}
@@ -84,5 +84,5 @@ class VxpChannel(DemoChannel):
             "XroadVnpt-sign-header": text,
             "XroadVnpt-hash-header": sign_text(self._secrets[system_id], text.encode()),
         }
-        answer = await self._client.post(f"/{operation}", headers=headers, content=body)
-        return answer.raise_for_status().json()
+        response = await self._client.post(f"/{operation}", headers=headers, content=body)
+        return response.raise_for_status().json()

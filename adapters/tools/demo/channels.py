@@ -1,4 +1,4 @@
-"""The common form of the protocols by which the demo can send and receive documents."""
+"""Define the interface of the protocols over which the demo exchanges documents."""
 
 from __future__ import annotations
 
@@ -12,12 +12,15 @@ from axis.errors import Refusal
 
 
 class DemoChannel(ABC):
-    """A protocol by which the demo's systems use the axis; enter it when the axis runs."""
+    """A protocol over which the demo's systems send and receive documents.
+
+    Enter it as a context manager once the axis is running.
+    """
 
     by_amqp: ClassVar[bool] = False  #: whether all systems receive by AMQP, from their own accounts
 
     def __init__(self, axis: DemoAxis) -> None:
-        """Create what the axis must know before it starts."""
+        """Create the records that the channel needs before the axis starts."""
         self.axis = axis
         self.stack = AsyncExitStack()  #: closed when the demo ends
 
@@ -34,11 +37,11 @@ class DemoChannel(ABC):
 
     @abstractmethod
     async def send(self, system_id: str, package: bytes) -> bool | Refusal:
-        """Send a package as a system; return whether the axis accepted it.
+        """Send a package as a system and return whether the axis accepted it.
 
         A :class:`Refusal` means that the client side refused it and the axis never received it.
         """
 
     @abstractmethod
     async def receive(self, system_id: str, count: int) -> list[tuple[UUID, bytes]]:
-        """Receive and confirm ``count`` deliveries as a system; return their ids and bytes."""
+        """Receive and confirm ``count`` deliveries, and return their ids and bodies."""

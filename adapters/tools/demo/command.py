@@ -1,4 +1,4 @@
-"""The command ``axis demo``: shows the axis at work in under a minute."""
+"""The ``axis demo`` command, which demonstrates the axis in under a minute."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ def demo(
 
 
 def _next_steps(*, vietnamese: bool) -> str:
-    """Return what to try after the demo, as commands that work where it was started."""
+    """Return suggested commands to try after the demo, suited to how it was started."""
     is_checkout = EXAMPLES.is_dir()
     serve = "./run serve" if is_checkout else "axis serve --private-broker"
     demo = "./run demo" if is_checkout else "axis demo"

@@ -1,4 +1,4 @@
-"""The demo's country: the Government Office, a province and three communes, with their systems."""
+"""Define the demo's Government Office, province and three communes, with their systems."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The demo's last step: verifies the ledger and shows the history of a document."""
+"""Verify the ledger and print a document's history at the end of the demo."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ LEDGER_TIMEOUT_S = 120.0
 
 
 def verify_ledger(axis: DemoAxis, teller: Teller) -> None:
-    """Verify an installation's ledger: every entry and hash up to the signed root."""
+    """Verify every entry and hash of an installation's ledger up to the signed root."""
     status = _until_signed(axis)
     if status is None or status.log is None:
         teller.check(False, "entries were signed for", "các mục đã được ký")
@@ -39,7 +39,7 @@ def verify_ledger(axis: DemoAxis, teller: Teller) -> None:
 
 
 def _until_signed(axis: DemoAxis) -> LedgerStatus | None:
-    """Wait until every entry is placed and signed; return None after the time-out."""
+    """Wait until every ledger entry is sequenced and signed, or return None on timeout."""
     until = time.monotonic() + LEDGER_TIMEOUT_S
     while time.monotonic() < until:
         status = ledger_status(axis.engine, axis.settings)

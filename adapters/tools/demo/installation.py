@@ -1,4 +1,4 @@
-"""An axis of the demo, with its offices and processes."""
+"""Set up a demo installation with its offices and processes."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ START_S: Final = 120.0
 
 
 class DemoAxis:
-    """An axis; its offices have signing keys, and its systems have tokens."""
+    """A demo installation whose offices have signing keys and whose systems have tokens."""
 
     def __init__(
         self,
@@ -44,7 +44,7 @@ class DemoAxis:
     ) -> None:
         """Create all files, and a database with these systems and the offices of a CSV file.
 
-        ``name`` is that of the authority which certifies the offices.
+        ``name`` is the name of the certificate authority that certifies the offices.
         """
         now = datetime.now(UTC).replace(microsecond=0)
         self.settings = settings
@@ -63,7 +63,10 @@ class DemoAxis:
         self._running = ExitStack()
 
     def start(self, *names: str) -> None:
-        """Start all processes; with ``names``, only these and the relay, without their logs."""
+        """Start all processes, or only the relay and those in ``names``.
+
+        With ``names``, the processes do not log.
+        """
         targets = processes_of(self.settings, adapter_processes)
         if names:
             targets = {
@@ -74,7 +77,7 @@ class DemoAxis:
         supervisor = Supervisor(self.settings, targets, before=be_quiet if names else None)
         self._running.callback(supervisor.stop)
         supervisor.start()
-        # As in `axis serve`, a process that ends is named and started again.
+        # As in `axis serve`, a process that exits is logged and restarted.
         stop = threading.Event()
         watching = threading.Thread(target=supervisor.watch, args=(stop,), daemon=True)
         watching.start()
@@ -82,10 +85,10 @@ class DemoAxis:
         self._running.callback(stop.set)
 
     async def ready(self) -> None:
-        """Wait until the HTTP API answers.
+        """Wait until the HTTP API responds.
 
         Raises:
-            TimeoutError: it did not answer in time.
+            TimeoutError: the API did not respond in time.
         """
         async with (
             asyncio.timeout(START_S),

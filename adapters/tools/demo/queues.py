@@ -1,4 +1,4 @@
-"""Consumes a system's delivery notices from the axis's own queues, express before normal.
+"""Consume a system's delivery notices from the internal queues, express before normal.
 
 A notice is acknowledged only after the system has confirmed the delivery; until then RabbitMQ
 delivers it again. Notices may be duplicated; use the delivery's id to recognise duplicates.
@@ -24,7 +24,7 @@ PREFETCH: Final = 50
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Offered:
-    """A delivery that the system was notified of."""
+    """A consumed delivery notice with its lane and its unacknowledged message."""
 
     notice: DeliveryNotice
     lane: Lane

@@ -1,4 +1,4 @@
-"""Runs the demo: starts its servers, sends a day's documents, verifies the ledger, cleans up."""
+"""Run the demo, which starts servers, sends a day's documents and verifies the ledger."""
 
 from __future__ import annotations
 
@@ -58,8 +58,8 @@ def run_demo(
     """
     shutil.rmtree(home, ignore_errors=True)
     home.mkdir(parents=True)
-    teller = Teller(lang, echo)
-    teller.head("Starting RabbitMQ", "Khởi động RabbitMQ")
+    reporter = Teller(lang, echo)
+    reporter.head("Starting RabbitMQ", "Khởi động RabbitMQ")
     kind = DOORS[door] if door else None
     by_amqp = kind is not None and kind.by_amqp
     with ExitStack() as stack:
@@ -76,7 +76,7 @@ def run_demo(
             metrics=MetricSettings(port=0),
             hub=HubSettings(management=management, refresh_s=0.5),
         )
-        teller.head(
+        reporter.head(
             "A small country: the Government Office, a province, three communes",
             "Một đất nước nhỏ: Văn phòng Chính phủ, một tỉnh, ba xã",
         )
@@ -87,28 +87,28 @@ def run_demo(
         stack.callback(axis.stop)
         opened = kind(axis) if kind else None
         if door:
-            teller.note(f"cổng {door}" if lang == "vi" else f"the door is {door}")
-        # Without a door, the offices need neither the HTTP nor the AMQP API.
+            reporter.note(f"cổng {door}" if lang == "vi" else f"the door is {door}")
+        # Without a channel, the offices need neither the HTTP nor the AMQP API.
         axis.start(*() if door else ("notary", "clock"))
-        papers = SamplePackages(samples, now=datetime.now(UTC))
-        source = papers.samples or "–"
-        teller.note(f"gói tin mẫu: {source}" if lang == "vi" else f"sample packages: {source}")
-        names = asyncio.run(_day(axis, papers, teller, opened))
-        teller.head(
+        sample_packages = SamplePackages(samples, now=datetime.now(UTC))
+        source = sample_packages.samples or "–"
+        reporter.note(f"gói tin mẫu: {source}" if lang == "vi" else f"sample packages: {source}")
+        names = asyncio.run(_day(axis, sample_packages, reporter, opened))
+        reporter.head(
             "7. The ledger, every row and hash up to the signed root",
             "7. Sổ cái, từng dòng và mã băm tới gốc đã ký",
         )
-        verify_ledger(axis, teller)
+        verify_ledger(axis, reporter)
         for name in names:
-            teller.head(f"axis trace {name}", f"axis trace {name}")
-            show_history(axis, name, teller)
-    return teller.wrong
+            reporter.head(f"axis trace {name}", f"axis trace {name}")
+            show_history(axis, name, reporter)
+    return reporter.wrong
 
 
 async def _day(
-    axis: DemoAxis, papers: SamplePackages, teller: Teller, door: DemoChannel | None
+    axis: DemoAxis, sample_packages: SamplePackages, reporter: Teller, door: DemoChannel | None
 ) -> list[str]:
     async with door or nullcontext(), DemoOffices(axis, door) as offices:
-        names = await tell(offices, papers, teller)
-        await show_signed_documents(axis, offices, teller)
+        names = await tell(offices, sample_packages, reporter)
+        await show_signed_documents(axis, offices, reporter)
         return names

@@ -1,7 +1,7 @@
-"""The demo's packages: readdressed real samples, or generated ones of the same form.
+"""Build the demo's packages from readdressed real samples or from generated ones.
 
-The samples of the present client are used if they are available: their texts and attachment, with
-the demo's offices as sender and addressees.
+The samples of the existing client are used if they are available. They keep their texts and
+attachment, and get the demo's offices as sender and addressees.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ class SamplePackage:
 
 
 class SamplePackages:
-    """Builds packages in the form of the samples."""
+    """A builder of demo packages that are modelled on the real samples."""
 
     def __init__(self, samples: Path | None, *, now: datetime) -> None:
         self.samples = samples if samples and samples.is_dir() else None

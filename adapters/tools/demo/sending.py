@@ -1,4 +1,4 @@
-"""Acts as the offices' systems in the demo: signs and sends, receives and confirms."""
+"""Sign, send, receive and confirm packages on behalf of the demo's systems."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ from axis.trust.sign import Signer, sign
 if TYPE_CHECKING:
     from sqlalchemy import Engine
 
-#: Long, because the first answer waits until all processes have started.
+#: Long, because the first verdict waits until all processes have started.
 ANSWER_TIMEOUT_S = 120.0
 
 
 class Installed(Protocol):
-    """An axis whose offices send: its settings, its database, and the signers by office."""
+    """The settings, database and office signers that the demo's offices need."""
 
     settings: Settings
     engine: Engine
@@ -43,10 +43,13 @@ class Installed(Protocol):
 
 
 class DemoOffices:
-    """Sends and receives for every office of the demo."""
+    """A simulator that sends and receives packages for every office of the demo."""
 
     def __init__(self, axis: Installed, door: DemoChannel | None = None) -> None:
-        """Open the body store; without a ``door`` the axis's functions are called directly."""
+        """Open the body store.
+
+        Without a channel in ``door``, the axis's functions are called directly.
+        """
         self.settings = axis.settings
         self.engine = axis.engine
         self._door = door
@@ -76,8 +79,8 @@ class DemoOffices:
         """Submit a package from the office's system and return the recorded verdict.
 
         Raises:
-            TimeoutError: there was no answer in time.
-            RuntimeError: the API's answer differs from the recorded verdict.
+            TimeoutError: there was no verdict in time.
+            RuntimeError: the API's response differs from the recorded verdict.
         """
         if self._door is not None:
             return await self._send_through(self._door, office, package)
@@ -129,10 +132,10 @@ class DemoOffices:
     async def receive(
         self, system_id: str, receives_by: ReceivesBy, count: int
     ) -> list[tuple[str, bytes]]:
-        """Receive and confirm ``count`` packages for a system, by its own way of receiving.
+        """Receive and confirm ``count`` packages for a system, using its delivery method.
 
         Returns:
-            the address and the bytes of each.
+            the address and the body of each package.
 
         Raises:
             TimeoutError: fewer arrived in time.
@@ -173,7 +176,7 @@ class DemoOffices:
         return received
 
     async def take(self, system_id: str, delivery_id: UUID) -> tuple[str, bytes]:
-        """Fetch and confirm a delivery for a system; return its address and its bytes."""
+        """Fetch and confirm a delivery for a system, and return its address and body."""
 
         def take() -> tuple[str, bytes]:
             now = datetime.now(UTC)

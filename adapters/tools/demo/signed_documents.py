@@ -1,4 +1,4 @@
-"""The step of the demo that sends signed PDF files and shows their signature reports."""
+"""Send signed PDF files in the demo and print their signature reports."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from axis.trust.pki import KeyKind, issue
 
 
 async def show_signed_documents(axis: DemoAxis, offices: DemoOffices, teller: Teller) -> None:
-    """Send an intact and a destroyed PDF file to a commune, and print what its system is told."""
+    """Send an intact and an altered signed PDF file, and print their signature reports."""
     teller.head(
         "6. A signed decision goes to a commune, and then a copy that was saved again",
         "6. Một quyết định đã ký số được gửi tới xã, sau đó là bản bị lưu lại sau khi ký",
@@ -41,7 +41,7 @@ async def show_signed_documents(axis: DemoAxis, offices: DemoOffices, teller: Te
 
 
 def _sign_decision(axis: DemoAxis) -> tuple[bytes, bytes]:
-    """Return a decision that a person and the office have signed, and a copy saved again."""
+    """Return a PDF file signed by a person and an office, and a resaved copy of it."""
     from adapters.tools.signed_pdfs import create_pdf, resave_pdf, sign_pdf  # slow to import
 
     authority, now = axis.settings.path("certs"), datetime.now(UTC)

@@ -1,4 +1,4 @@
-"""The steps of the demo; every step reports whether its checks passed."""
+"""Run the steps of the demo and report whether their checks pass."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from axis.services.deliveries.mailbox import waiting
 
 @dataclass(slots=True)
 class Teller:
-    """Prints the demo's steps in one language, and collects failed checks."""
+    """A reporter that prints the demo's steps in one language and collects failed checks."""
 
     lang: Lang
     echo: Callable[[str], None]
@@ -29,11 +29,11 @@ class Teller:
         self.echo(f"\n— {vi if self.lang == 'vi' else en}")
 
     def note(self, text: str) -> None:
-        """Print a line."""
+        """Print an indented line of detail."""
         self.echo(f"  {text}")
 
     def check(self, right: bool, en: str, vi: str) -> None:
-        """Print the result of a check, and keep it if it failed."""
+        """Print the result of a check, and record the check if it failed."""
         text = vi if self.lang == "vi" else en
         self.echo(f"  {'✓' if right else '✗'} {text}")
         if not right:
@@ -41,7 +41,7 @@ class Teller:
 
 
 async def tell(offices: DemoOffices, papers: SamplePackages, teller: Teller) -> list[str]:
-    """Run all steps; return the documents' names, to trace them."""
+    """Run all demo steps and return the document numbers for tracing."""
     everyone = (PROVINCE, *COMMUNES)
     directive = papers.directive(CENTRE, everyone)
     assert isinstance(directive.envelope, DocumentEnvelope)  # noqa: S101
@@ -54,27 +54,27 @@ async def tell(offices: DemoOffices, papers: SamplePackages, teller: Teller) -> 
 
 
 async def _directive(
-    offices: DemoOffices, paper: SamplePackage, to: Sequence[str], teller: Teller
+    offices: DemoOffices, sample: SamplePackage, to: Sequence[str], teller: Teller
 ) -> None:
     teller.head(
         "1. The Government Office sends an urgent directive to the province and all communes",
         "1. Văn phòng Chính phủ gửi văn bản chỉ đạo khẩn tới tỉnh và tất cả các xã",
     )
-    signed = offices.sign(CENTRE, paper.package)
-    answer = await offices.send(CENTRE, signed)
-    _accepted(teller, answer)
+    signed = offices.sign(CENTRE, sample.package)
+    verdict = await offices.send(CENTRE, signed)
+    _accepted(teller, verdict)
     received = await _receive(offices, to)
     _same_bytes(teller, received, signed, to)
     again = await offices.send(CENTRE, signed)
     teller.check(
-        again == answer and not await _left(offices),
+        again == verdict and not await _left(offices),
         "sent a second time: the same answer, no second delivery",
         "gửi lại lần nữa: cùng một câu trả lời, không giao thêm lần hai",
     )
 
 
 async def _statuses(
-    offices: DemoOffices, papers: SamplePackages, about: DocumentEnvelope, teller: Teller
+    offices: DemoOffices, samples: SamplePackages, about: DocumentEnvelope, teller: Teller
 ) -> None:
     teller.head(
         "2. The province reports that it arrived (01) and was registered (03)",
@@ -84,26 +84,26 @@ async def _statuses(
         (StatusCode.ARRIVED, "Đã đến - phần mềm đã nhận, văn thư chưa xử lý"),
         (StatusCode.REGISTERED, "Đã tiếp nhận, vào sổ văn bản đến"),
     ):
-        paper = papers.status(code, reporter=PROVINCE, about=about, text=text)
-        signed = offices.sign(PROVINCE, paper.package)
+        sample = samples.status(code, reporter=PROVINCE, about=about, text=text)
+        signed = offices.sign(PROVINCE, sample.package)
         _accepted(teller, await offices.send(PROVINCE, signed))
         _same_bytes(teller, await _receive(offices, (CENTRE,)), signed, (CENTRE,))
 
 
-async def _report(offices: DemoOffices, papers: SamplePackages, teller: Teller) -> str:
+async def _report(offices: DemoOffices, samples: SamplePackages, teller: Teller) -> str:
     teller.head("3. A commune reports up to the centre", "3. Một xã gửi báo cáo lên trung ương")
     commune = COMMUNES[2]
-    paper = papers.report(commune, CENTRE)
-    assert isinstance(paper.envelope, DocumentEnvelope)  # noqa: S101
-    signed = offices.sign(commune, paper.package)
+    sample = samples.report(commune, CENTRE)
+    assert isinstance(sample.envelope, DocumentEnvelope)  # noqa: S101
+    signed = offices.sign(commune, sample.package)
     _accepted(teller, await offices.send(commune, signed))
     _same_bytes(teller, await _receive(offices, (CENTRE,)), signed, (CENTRE,))
-    return paper.envelope.code.sign
+    return sample.envelope.code.sign
 
 
 async def _recall(
     offices: DemoOffices,
-    papers: SamplePackages,
+    samples: SamplePackages,
     about: DocumentEnvelope,
     to: Sequence[str],
     teller: Teller,
@@ -112,16 +112,16 @@ async def _recall(
         "4. The Government Office recalls the directive; the province agrees (15)",
         "4. Văn phòng Chính phủ thu hồi văn bản; tỉnh đồng ý (15)",
     )
-    signed = offices.sign(CENTRE, papers.recall(CENTRE, tuple(to)).package)
+    signed = offices.sign(CENTRE, samples.recall(CENTRE, tuple(to)).package)
     _accepted(teller, await offices.send(CENTRE, signed))
     _same_bytes(teller, await _receive(offices, to), signed, to)
-    paper = papers.status(
+    sample = samples.status(
         StatusCode.CHANGE_AGREED,
         reporter=PROVINCE,
         about=about,
         text="Đồng ý yêu cầu lấy lại văn bản",
     )
-    signed = offices.sign(PROVINCE, paper.package)
+    signed = offices.sign(PROVINCE, sample.package)
     _accepted(teller, await offices.send(PROVINCE, signed))
     _same_bytes(teller, await _receive(offices, (CENTRE,)), signed, (CENTRE,))
 
@@ -149,8 +149,8 @@ async def _malformed(offices: DemoOffices, directive: SamplePackage, teller: Tel
             "bị sửa sau khi ký",
         ),
     ):
-        answer = await offices.send(CENTRE, package)
-        refusal = answer.refusal
+        verdict = await offices.send(CENTRE, package)
+        refusal = verdict.refusal
         teller.check(refusal is not None and refusal.code == code, en, vi)
         if refusal is not None:
             place = refusal.place.xpath if refusal.place else None
@@ -165,14 +165,14 @@ async def _malformed(offices: DemoOffices, directive: SamplePackage, teller: Tel
     )
 
 
-def _accepted(teller: Teller, answer: Package) -> None:
+def _accepted(teller: Teller, verdict: Package) -> None:
     teller.check(
-        answer.accepted,
-        f"accepted: {answer.id}",
-        f"đã tiếp nhận: {answer.id}",
+        verdict.accepted,
+        f"accepted: {verdict.id}",
+        f"đã tiếp nhận: {verdict.id}",
     )
-    if answer.refusal is not None:
-        teller.note(f"{answer.refusal.code}: {answer.refusal.text(teller.lang)}")
+    if verdict.refusal is not None:
+        teller.note(f"{verdict.refusal.code}: {verdict.refusal.text(teller.lang)}")
 
 
 def _same_bytes(

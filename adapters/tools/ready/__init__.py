@@ -1,1 +1,1 @@
-"""``axis ready``: plays ordinary situations against a vendor's running eOffice system."""
+"""Run conformance scenarios against a vendor's eOffice system (``axis ready``)."""

@@ -1,4 +1,4 @@
-"""The command ``axis ready``: tests a vendor's running system."""
+"""The ``axis ready`` command, which tests a vendor's running eOffice system."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from adapters.tools.ready.scenario import Situation
     from adapters.tools.ready.sizes import Sizes
 
-#: The most documents of a load measurement; they take 200 MB.
+#: Maximum number of documents in a load test, which then take 200 MB.
 _MOST_DOCUMENTS: Final = 2000
 
 
@@ -121,13 +121,13 @@ def ready(
     if check is not None and key is not None:
         _check(check, key)
         return
-    situations = _chosen(only, api)
+    scenarios = _chosen(only, api)
     with _practice_axis(session, amqp, api=api, host=host, port=port) as axis:
         connect_system(axis, Api(api), endpoint=endpoint or "")
         axis.start()
         _tell_how_to_connect(axis, api)
         sizes = LARGE if large else USUAL
-        results = _play(session, axis, situations, wait_s, sizes, as_json=as_json)
+        results = _play(session, axis, scenarios, wait_s, sizes, as_json=as_json)
         load = _measure(session, axis, documents, wait_s, as_json=as_json) if documents else None
         path = report or axis.connect.with_name("report.txt")
         signed_by = write_report(axis, results, path, session.lang, load=load)
@@ -148,19 +148,19 @@ def _check(path: Path, key: str) -> None:
 def _chosen(only: tuple[str, ...], api: str) -> Sequence[Situation]:
     from adapters.tools.ready.scenarios import SITUATIONS
 
-    possible = [situation for situation in SITUATIONS if api in situation.apis]
-    names = [situation.name for situation in possible]
+    possible = [scenario for scenario in SITUATIONS if api in scenario.apis]
+    names = [scenario.name for scenario in possible]
     unknown = set(only) - set(names)
     if unknown:
         raise click.UsageError(f"--only {min(unknown)}: there are {', '.join(names)}")
-    return [situation for situation in possible if not only or situation.name in only]
+    return [scenario for scenario in possible if not only or scenario.name in only]
 
 
 @contextmanager
 def _practice_axis(
     session: Session, amqp: str | None, *, api: str, host: str, port: int
 ) -> Iterator[PracticeAxis]:
-    """Open the practice axis, with a RabbitMQ of its own unless one is given; stop both."""
+    """Run the practice axis for a block, with a private RabbitMQ unless one is given."""
     from adapters.processes import check_gateway_address
     from adapters.tools.ready.practice import PracticeAxis, courier_settings
     from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
@@ -192,13 +192,13 @@ def _practice_axis(
 def _play(
     session: Session,
     axis: PracticeAxis,
-    situations: Sequence[Situation],
+    scenarios: Sequence[Situation],
     wait_s: float,
     sizes: Sizes,
     *,
     as_json: bool,
 ) -> list[Result]:
-    """Play the situations, and print each result as it comes."""
+    """Run the scenarios and print each result as soon as it is available."""
     import asyncio
 
     from adapters.tools.ready.report import lines_of, row_of
@@ -217,13 +217,13 @@ def _play(
     def is_over(seconds: float, _calls: Sequence[Call]) -> bool:
         return seconds >= wait_s
 
-    return asyncio.run(play(axis, situations, is_over=is_over, tell=show, ask=ask, sizes=sizes))
+    return asyncio.run(play(axis, scenarios, is_over=is_over, tell=show, ask=ask, sizes=sizes))
 
 
 def _measure(
     session: Session, axis: PracticeAxis, documents: int, wait_s: float, *, as_json: bool
 ) -> Load:
-    """Measure how fast the system takes documents, and print the figures."""
+    """Run the load test against the vendor's system and print its results."""
     import asyncio
 
     from adapters.tools.ready.load import measure
@@ -253,7 +253,7 @@ def _tell_how_to_connect(axis: PracticeAxis, api: str) -> None:
     elif api == "amqp":
         url, path = account_url(axis), axis.connect / "password"
         say("  AMQP {url}, password in {path}", url=url, path=path)
-    if api != "vxp":  # by AMQP, for large packages
+    if api != "vxp":  # AMQP systems need it for large packages
         say("  HTTP API {url}/v1, token in {path}", url=axis.url, path=axis.connect / "token")
     if api == "webhook":
         say("  notices are signed; their key is in {path}", path=axis.connect / "webhook.pem")

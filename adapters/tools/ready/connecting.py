@@ -1,4 +1,4 @@
-"""Connects the vendor's system to the practice axis by one of its APIs."""
+"""Connect the vendor's system to the practice axis through one of its APIs."""
 
 from __future__ import annotations
 
@@ -28,21 +28,21 @@ from axis.services.systems.webhooks.keys import public_pem, read_courier_key
 from axis.workers.webhooks.process import push_test
 
 _LOOK_S: Final = 0.2
-_ASK_S: Final = 2.0  #: between two questions to RabbitMQ, or two test notices
+_ASK_S: Final = 2.0  #: between RabbitMQ queries or test notifications
 _WAYS: Final = {Api.AMQP: ReceivesBy.AMQP, Api.WEBHOOK: ReceivesBy.WEBHOOK}
 
 
 def connect_system(axis: PracticeAxis, api: Api, *, endpoint: str = "") -> None:
-    """Let the system use one API; call this before the axis starts.
+    """Configure the API that the vendor's system uses, before the practice axis starts.
 
     Args:
         axis: the practice axis.
         api: the API.
-        endpoint: the system's own address, for webhooks; no other is called.
+        endpoint: the system's webhook URL. No other address is called.
 
     Raises:
         AxisError: ``webhook.url``: the address is not allowed.
-        AxisError: ``amqp.management``: RabbitMQ gives no account.
+        AxisError: ``amqp.management``: the RabbitMQ account cannot be created.
     """
     now = datetime.now(UTC)
     axis.api = api
@@ -59,11 +59,11 @@ def connect_system(axis: PracticeAxis, api: Api, *, endpoint: str = "") -> None:
 
 
 async def wait_for_system(axis: PracticeAxis, since: float, within_s: float) -> None:
-    """Wait until the system has called or listens, or until its address takes a test notice.
+    """Wait until the vendor's system sends a request, consumes or accepts a test webhook.
 
     Raises:
-        AxisError: ``ready.no-call``: no system has called with valid credentials.
-        AxisError: ``webhook.failed``, ``webhook.address``: its address takes no notice.
+        AxisError: ``ready.no-call``: no system has sent a request with valid credentials.
+        AxisError: ``webhook.failed``, ``webhook.address``: the webhook rejects the notification.
     """
     until = time.monotonic() + within_s
     while True:
@@ -99,7 +99,7 @@ def account_url(axis: PracticeAxis) -> str:
 
 
 def _create_account(axis: PracticeAxis) -> None:
-    """Give the system its account in RabbitMQ, with the same password at every run."""
+    """Create the system's RabbitMQ account, with the same password in every run."""
     file = axis.connect / "password"
     if not file.exists():
         write_key_file(file, new_password().encode())

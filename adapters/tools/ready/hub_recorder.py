@@ -1,4 +1,4 @@
-"""The AMQP API of the practice axis: records every request and its answer."""
+"""Run the AMQP API of the practice axis and record every request and response."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from adapters.amqp.inbox import ReceivedMessage
 from adapters.tools.ready.recorder import Call, digits_of, record
 from axis.settings import Settings
 
-_SHOWN: Final = 1000  #: bytes of a request or an answer that are kept
+_SHOWN: Final = 1000  #: bytes of a request or a response that are recorded
 
 
 def serve_hub_recorded(settings: Settings) -> None:
-    """Run the AMQP API in this process until SIGTERM or SIGINT, and record every answer."""
+    """Run the AMQP API in this process until SIGTERM or SIGINT, recording every response."""
 
     def watch(request: ReceivedMessage | None, kind: str, body: bytes) -> None:
         record(settings, _call(request, kind, body))
@@ -24,7 +24,7 @@ def serve_hub_recorded(settings: Settings) -> None:
 
 
 def _call(request: ReceivedMessage | None, kind: str, body: bytes) -> Call:
-    if request is None:  # an event tells what became of a package
+    if request is None:  # an event that reports the verdict on a package
         return Call(at=time.time(), request="submit", status=0, answer=_shown(body))
     is_piece = kind == "piece"
     return Call(

@@ -1,4 +1,4 @@
-"""Measures how fast the connected system takes documents that arrive all at once."""
+"""Measure how fast the vendor's system confirms documents that arrive all at once."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ from axis.envelope.writer import encode
 from axis.errors import Lang
 from axis.services.packages.results import load_verdicts
 
-#: No measurement takes longer.
+#: Time limit for a load test.
 MOST_SECONDS: Final = 600.0
 
 #: As large as a typical package.
 _CONTENT: Final = b"0123456789abcdef" * 6250
-_AT_ONCE: Final = 16  #: documents that are being sent
+_AT_ONCE: Final = 16  #: maximum number of documents that are sent concurrently
 _LOOK_S: Final = 0.5
 
 _TEXT: Final = Words(
@@ -39,26 +39,26 @@ _TEXT: Final = Words(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Load:
-    """How fast a system took documents."""
+    """The throughput and latency of a vendor's system in a load test."""
 
     documents: int
     arrival_s: float  #: between the first and the last arrival; the system cannot be faster
     confirmed: int
     per_second: float  #: confirmed, from the first arrival to the last confirmation
-    p50_s: float | None  #: from a document's arrival until it is confirmed; None: none was
+    p50_s: float | None  #: from arrival to confirmation; None if nothing was confirmed
     p99_s: float | None
 
     @property
     def has_passed(self) -> bool:
-        """Whether everything was confirmed."""
+        """Whether the system confirmed all documents."""
         return self.confirmed == self.documents
 
     def line(self, lang: Lang) -> str:
-        """Return the figures for people."""
+        """Format the load test results as one human-readable line."""
         return _TEXT.in_language(lang).format_map(self.row())
 
     def row(self) -> dict[str, Any]:
-        """Return the figures for programs."""
+        """Return the load test results as a dictionary."""
         return asdict(self)
 
 
@@ -93,7 +93,7 @@ async def measure(axis: PracticeAxis, documents: int, *, patience_s: float) -> L
 
 
 def summarize(deliveries: Sequence[Delivery]) -> Load:
-    """Return the figures of deliveries, at least one."""
+    """Compute the load test results from a non-empty list of deliveries."""
     arrivals = [delivery.routed_at for delivery in deliveries]
     begin = min(arrivals)
     times: list[float] = []
@@ -115,5 +115,5 @@ def summarize(deliveries: Sequence[Delivery]) -> Load:
 
 
 def _share(times: Sequence[float], share: float) -> float | None:
-    """Return the time within which this share was confirmed."""
+    """Return a percentile of the sorted confirmation times, or None if there are none."""
     return round(times[math.ceil(len(times) * share) - 1], 2) if times else None

@@ -1,6 +1,6 @@
-"""Names the mistake behind a fault: what vendors' systems often do wrong, as their calls show it.
+"""Diagnose a failed scenario by matching recorded requests against common mistakes.
 
-To add a mistake, add an entry to :data:`MISTAKES`; the first that fits is named.
+To add a mistake, add an entry to :data:`MISTAKES`. The first entry that matches is reported.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ from axis.services.packages.results import load_verdicts, sent_packages
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Evidence:
-    """What happened in a situation that failed, or that passed."""
+    """The deliveries, packages and requests that were recorded during a scenario."""
 
-    fault: str  #: code of the fault; empty if the situation passed
-    title: Words  #: of the situation
-    deliveries: Sequence[tuple[Delivery, str]]  #: to the system, each with its DocumentId
-    sent: Sequence[Package]  #: by the system in this run, newest first
-    began: datetime  #: when the situation began
-    calls: Sequence[Call]  #: of the system in this situation
+    fault: str  #: code of the failure; empty if the scenario passed
+    title: Words  #: title of the scenario
+    deliveries: Sequence[tuple[Delivery, str]]  #: the system's deliveries and their DocumentIds
+    sent: Sequence[Package]  #: packages that the system sent in this run, newest first
+    began: datetime  #: when the scenario began
+    calls: Sequence[Call]  #: requests of the system in this scenario
     has_confirmed: bool  #: whether the system has confirmed anything in this run
 
     def unconfirmed(self) -> list[Delivery]:
@@ -42,23 +42,23 @@ class Evidence:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mistake:
-    """Something that a system does wrong."""
+    """A common integration mistake of eOffice systems, with its detection rule and fix."""
 
     code: str
-    does: Words  #: what the system does; ``{title}`` is the situation's
+    does: Words  #: description of the mistake; ``{title}`` is the scenario's title
     fix: Words
-    explains: Collection[str]  #: codes of faults; an empty one: also if all else was done
+    explains: Collection[str]  #: failure codes that it explains; "" means a passed scenario
     is_made: Callable[[Evidence], bool]
 
     def explain(self, fault: Fault | None) -> Fault:
-        """Return the fault with what corrects the mistake."""
+        """Return the scenario failure with the fix for this mistake."""
         if fault is None:
             return Fault(code=self.code, wants=self.does, fix=self.fix, call=None)
         return replace(fault, fix=self.fix)
 
 
 def find_mistake(evidence: Evidence) -> Mistake | None:
-    """Return the mistake that the evidence shows, or None."""
+    """Return the first known mistake that matches the evidence, or None."""
     return next(
         (
             mistake
@@ -70,7 +70,7 @@ def find_mistake(evidence: Evidence) -> Mistake | None:
 
 
 def gather(stage: Stage, title: Words, fault: str) -> Evidence:
-    """Read what happened in a situation, from the practice axis's records."""
+    """Collect the evidence of a scenario from the records of the practice axis."""
     engine = stage.axis.engine
     given = load_verdicts(engine, [package.id for package in stage.packages]).values()
     sent = (verdict.package for verdict in sent_packages(engine, SYSTEM))
@@ -97,12 +97,12 @@ def gather(stage: Stage, title: Words, fault: str) -> Evidence:
     )
 
 
-#: What a call confirms, which may be something else than a delivery's id.
+#: Extracts the id that a request confirms, which is not necessarily a delivery id.
 _CONFIRMS: Final = re.compile(r"/deliveries/(.+)/confirm$|/updateStatus .*?docId=(.+) status=done$")
 
 
 def _confirmations(calls: Sequence[Call]) -> Iterator[tuple[Call, str]]:
-    """Yield the calls that confirm something, with the id that they name."""
+    """Yield each confirmation request together with the id that it confirms."""
     for call in calls:
         found = _CONFIRMS.search(call.request)
         if found:
@@ -120,7 +120,7 @@ def _names_documents(evidence: Evidence) -> bool:
 
 
 def _takes_one_of_each_document(evidence: Evidence) -> bool:
-    """Tell whether of several deliveries with one DocumentId some are done and others are not."""
+    """Return whether only some of the deliveries with the same DocumentId were handled."""
     done: dict[str, set[bool]] = defaultdict(set)
     for delivery, document_id in evidence.deliveries:
         if delivery.state is not State.RECALLED:
@@ -132,7 +132,7 @@ def _takes_one_of_each_document(evidence: Evidence) -> bool:
 
 
 def _confirms_first(evidence: Evidence) -> bool:
-    """Tell whether the system confirmed a delivery before it first tried to fetch it."""
+    """Return whether the system confirmed a delivery before it first tried to fetch it."""
     fetched = {call.fetches: call.at for call in reversed(evidence.calls) if call.fetches}
     ours = {digits_of(delivery.id) for delivery, _ in evidence.deliveries}
     return any(
@@ -147,7 +147,7 @@ def _asks_for_documents_only(evidence: Evidence) -> bool:
 
 
 def _gives_up(evidence: Evidence) -> bool:
-    """Tell whether a delivery's last fetch failed, and the system went on with other calls."""
+    """Return whether the system moved on without retrying a delivery's failed fetch."""
     ours = {digits_of(delivery.id) for delivery in evidence.unconfirmed()}
     tries = [number for number, call in enumerate(evidence.calls) if call.fetches in ours]
     return bool(tries) and evidence.calls[tries[-1]].is_cut and tries[-1] < len(evidence.calls) - 1

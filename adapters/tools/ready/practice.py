@@ -1,4 +1,7 @@
-"""The practice axis: offices, keys and credentials for a vendor's system, kept between two runs."""
+"""Set up the practice axis against which a vendor tests its system.
+
+Its offices, keys and credentials are kept between runs.
+"""
 
 from __future__ import annotations
 
@@ -70,12 +73,12 @@ def crowd(count: int) -> tuple[str, ...]:
     return tuple(f"000.{10 + n % 90}.{2 + n // 90:02}.H41" for n in range(count))
 
 
-CROWD: Final = crowd(90)  #: those that every practice axis has
+CROWD: Final = crowd(90)  #: communes that exist in every practice axis
 
 BY: Final = "practice"
 _PROCESSES: Final[Sequence[str]] = ("notary", "clock", "relay-0")
 
-#: How long a certificate that ends soon was valid.
+#: Total validity period of a certificate that is about to expire.
 _DAYS: Final = 30
 
 
@@ -85,11 +88,14 @@ class Api(StrEnum):
     HTTP = "http"
     VXP = "vxp"
     AMQP = "amqp"
-    WEBHOOK = "webhook"  #: it is told at its own address, and fetches through the HTTP API
+    WEBHOOK = "webhook"  #: notified by webhook; fetches through the HTTP API
 
 
 class PracticeAxis:
-    """An axis with the vendor's system, and the Government Office as its other side."""
+    """A test installation that connects the vendor's system to a simulated office.
+
+    The simulated office is the Government Office.
+    """
 
     def __init__(
         self,
@@ -108,7 +114,7 @@ class PracticeAxis:
         """
         self.api = Api.HTTP  #: see :func:`adapters.tools.ready.connecting.connect_system`
         now = datetime.now(UTC).replace(microsecond=0)
-        self.connect = home / "connect"  #: what the vendor's system needs
+        self.connect = home / "connect"  #: folder with the files that the vendor's system needs
         done = self.connect / "done"
         if not done.exists():
             shutil.rmtree(home / "axis", ignore_errors=True)
@@ -150,7 +156,7 @@ class PracticeAxis:
         return f"http://{gateway.host}:{gateway.port}"
 
     def allow_unsigned(self, *, allowed: bool) -> None:
-        """Take unsigned packages from the system, as an axis may do for today's systems."""
+        """Set whether the vendor's system may submit unsigned packages, as legacy systems do."""
         now = datetime.now(UTC)
         set_signature_policy(
             self.engine,
@@ -162,7 +168,7 @@ class PracticeAxis:
         )
 
     def start(self) -> None:
-        """Start the processes."""
+        """Start the worker and API processes of the practice axis."""
         begin_records(self.settings)
         targets = processes_of(self.settings, adapter_processes)
         workers = {name: targets[name] for name in _PROCESSES}
@@ -171,7 +177,7 @@ class PracticeAxis:
         self.start_apis()
 
     def start_apis(self) -> None:
-        """Let the vendor's system reach the axis, unless it can already."""
+        """Start the API processes unless they are already running."""
         if self._apis is None:
             apis = {"gateway": serve_recorded}
             if self.api is Api.AMQP:
@@ -182,7 +188,7 @@ class PracticeAxis:
             self._apis.start()
 
     def stop_apis(self) -> None:
-        """Let the system not reach the axis; documents from its other side still arrive."""
+        """Stop the API processes, while the Government Office can still send documents."""
         if self._apis is not None:
             self._apis.stop()
             self._apis = None
@@ -195,7 +201,7 @@ class PracticeAxis:
         self.engine.dispose()
 
     def new_signer(self, *, valid: timedelta) -> Signer:
-        """Return a signer of the Government Office whose certificate ends soon."""
+        """Create a signer of the Government Office whose certificate expires soon."""
         now = datetime.now(UTC).replace(microsecond=0)
         begins = now + valid - timedelta(days=_DAYS)
         key, certificate = issue(
@@ -205,21 +211,21 @@ class PracticeAxis:
         return signer_of(key, certificate)
 
     def add_offices(self, codes: Sequence[str]) -> None:
-        """Add communes without a system, unless they are there."""
+        """Add communes without a system, unless they already exist."""
         if len(codes) > len(CROWD):
             rows = f"code,name,level,parent_code,kind\n{_rows(codes)}".encode()
             now = datetime.now(UTC)
             import_offices(self.engine, rows, source="axis ready", by=BY, now=now)
 
     def let_tasks_come(self) -> None:
-        """Let the system get messages of the type ``task``, as if an operator had said so."""
+        """Activate the message type ``task`` and subscribe the vendor's system to it."""
         now, files = datetime.now(UTC), files_of(folder_of("task", "1"))
         if add_type(self.engine, self.settings, files, name="task", version="1", now=now):
             change_state(self.engine, "task/1", State.ACTIVE, now=now)
         declare_for(self.engine, "task/1", TAKER, SYSTEM, takes=True, now=now)
 
     def _create(self, now: datetime) -> None:
-        """Make the offices, their systems, certificates and credentials."""
+        """Create the offices with their systems, certificates and credentials."""
         centre = next(system for system in SYSTEMS if CENTRE in system.offices)
         ours = ConnectedSystem(system_id=SYSTEM, name="eOffice", offices=OURS)
         build_country(self.engine, OFFICES + _rows(CROWD), [centre, ours], now=now)
@@ -259,7 +265,7 @@ class PracticeAxis:
 
 
 def courier_settings(settings: Settings) -> CourierSettings:
-    """Return how a vendor's own address is called: by these settings, and also on this machine."""
+    """Return the webhook settings for the practice axis, which also allow loopback URLs."""
     courier = settings.courier
     return CourierSettings(
         allow=(*courier.allow, "127.0.0.0/8", "::1/128"),

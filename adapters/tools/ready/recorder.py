@@ -1,4 +1,4 @@
-"""The HTTP server of the practice axis: records every call, and interrupts some on purpose."""
+"""Run the HTTP server of the practice axis, which records and interrupts requests."""
 
 from __future__ import annotations
 
@@ -26,32 +26,32 @@ from axis.structs import ready
 CALLS: Final = "calls.jsonl"
 _INTERRUPTIONS: Final = "interruptions"
 
-#: How much is kept of an answer.
+#: Number of bytes of a response that are recorded.
 _ANSWER_BYTES: Final = 1000
-#: Parameters of the VXP API that say what a call is about.
+#: Parameters of the VXP API that identify the subject of a request.
 _SHOWN: Final = ("messagetype", "docId", "status")
 _TEXTS: Final = (b"application/json", b"application/problem+json")
-#: A call that fetches the bytes of a delivery through the HTTP API.
+#: The path of a request that fetches the body of a delivery through the HTTP API.
 _BODY: Final = re.compile(r"/v1/deliveries/([0-9a-f-]{36})/body")
 _FETCHES: Final = ("getEdoc", "downloadEdoc")
-#: Calls that send a package.
+#: Paths of requests that submit a package.
 _SENDS: Final = ("/v1/packages", "/vxp/sendEdoc", "/sendEdoc")
 #: VXP clients may name a delivery by the first digits of its id only.
 _DIGITS: Final = re.compile(r"[0-9a-f]{24}")
 
 
-#: What can be interrupted beside the fetching of a delivery.
+#: Targets of an interruption, other than the fetch of a single delivery.
 SENDING: Final = "sending"
 ALL: Final = "all"
 
 
 class Interruption(StrEnum):
-    """What happens to calls, such as those that fetch a delivery."""
+    """A kind of deliberate failure that the practice axis applies to requests."""
 
-    LATER = "later"  #: the next one is told to come again later
-    CUT = "cut"  #: the line of the next one breaks in the middle of the answer
-    BUSY = "busy"  #: all are told to come again later, until the interruption is ended
-    DENIED = "denied"  #: the credentials of all are refused, until the interruption is ended
+    LATER = "later"  #: the next request is told to retry later
+    CUT = "cut"  #: the connection of the next request breaks in the middle of the response
+    BUSY = "busy"  #: all requests are told to retry later, until the interruption ends
+    DENIED = "denied"  #: all credentials are refused, until the interruption ends
 
 
 _ERRORS: Final[Mapping[Interruption | None, Callable[[], AxisError]]] = {
@@ -62,25 +62,25 @@ _ERRORS: Final[Mapping[Interruption | None, Callable[[], AxisError]]] = {
 
 
 class Call(msgspec.Struct, frozen=True, kw_only=True):
-    """A call to the practice axis, without its credentials."""
+    """A recorded request to the practice axis and its response, without credentials."""
 
     at: float  #: seconds since 1970
-    request: str  #: method, path and what it is about
-    status: int  #: of HTTP; 0: there was no answer, or it came by AMQP
-    answer: str  #: the beginning of the answer, if it is text
+    request: str  #: method, path and identifying parameters
+    status: int  #: HTTP status; 0 if there was no response or the request came by AMQP
+    answer: str  #: the beginning of the response, if it is text
     fetches: str = ""  #: the first digits of the delivery that it fetches
     sends: str = ""  #: the SHA-256 of the package that it sends, as far as that was read
-    is_cut: bool = False  #: the answer was interrupted on purpose
+    is_cut: bool = False  #: the response was interrupted on purpose
 
 
 def digits_of(delivery_id: UUID | str) -> str:
-    """Return the digits by which all APIs can name a delivery, or ``""`` if it is no id."""
+    """Return the delivery id prefix that all APIs share, or ``""`` for an invalid id."""
     found = _DIGITS.match(str(delivery_id).replace("-", "").lower())
     return found[0] if found else ""
 
 
 def interrupt(settings: Settings, what: UUID | str, how: Interruption) -> None:
-    """Interrupt the calls that fetch a delivery, or :data:`SENDING` or :data:`ALL` calls."""
+    """Interrupt the fetches of a delivery, or :data:`SENDING` or :data:`ALL` requests."""
     folder = settings.path(_INTERRUPTIONS)
     folder.mkdir(exist_ok=True)
     name = digits_of(what) if isinstance(what, UUID) else what
@@ -88,12 +88,12 @@ def interrupt(settings: Settings, what: UUID | str, how: Interruption) -> None:
 
 
 def end_interruptions(settings: Settings) -> None:
-    """Answer all calls again."""
+    """Remove all interruptions, so that requests are handled normally again."""
     shutil.rmtree(settings.path(_INTERRUPTIONS), ignore_errors=True)
 
 
 def calls_since(settings: Settings, at: float) -> list[Call]:
-    """Return the calls since a time, in seconds since 1970, in the order of their answers."""
+    """Return the requests recorded since a Unix timestamp, in the order of their responses."""
     try:
         lines = settings.path(CALLS).read_bytes().splitlines()
     except FileNotFoundError:
@@ -103,46 +103,46 @@ def calls_since(settings: Settings, at: float) -> list[Call]:
 
 
 def begin_records(settings: Settings) -> None:
-    """Forget the calls of earlier runs."""
+    """Delete the recorded requests of earlier runs."""
     settings.path(CALLS).write_bytes(b"")
 
 
 def record(settings: Settings, call: Call) -> None:
-    """Record a call; several processes may do so."""
+    """Append a request to the log, which several processes may share."""
     file = os.open(settings.path(CALLS), os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
     try:
-        os.write(file, msgspec.json.encode(call) + b"\n")  # in one piece
+        os.write(file, msgspec.json.encode(call) + b"\n")  # in a single write
     finally:
         os.close(file)
 
 
 def serve_recorded(settings: Settings) -> None:
-    """Run the HTTP APIs in this process until SIGTERM or SIGINT, and record every call."""
+    """Run the HTTP APIs in this process until SIGTERM or SIGINT, recording every request."""
     run(settings, around=lambda app: Recorder(app, settings))
 
 
 class Recorder:
-    """Passes calls to an API; records them, and interrupts those that it is told to."""
+    """An ASGI middleware that records requests and applies the configured interruptions."""
 
     def __init__(self, app: ASGIApp, settings: Settings) -> None:
         self._app = app
         self._settings = settings
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer one call."""
+        """Handle and record one HTTP request."""
         at, headers = time.time(), dict(scope["headers"])
         fetches = _fetched(scope["path"], headers)
         is_sent = scope["method"] == "POST" and scope["path"] in _SENDS
-        how = self._interruption((ALL, SENDING if is_sent else fetches))
-        answer, sent = _Answer(send, is_cut=how is Interruption.CUT), _Body(receive)
+        interruption = self._interruption((ALL, SENDING if is_sent else fetches))
+        response, sent = _Answer(send, is_cut=interruption is Interruption.CUT), _Body(receive)
         try:
-            if how in _ERRORS:
-                await self._refuse(scope, answer.send, _ERRORS[how]())
+            if interruption in _ERRORS:
+                await self._refuse(scope, response.send, _ERRORS[interruption]())
             else:
-                await self._app(scope, sent.receive if is_sent else receive, answer.send)
+                await self._app(scope, sent.receive if is_sent else receive, response.send)
         except AxisError as error:
-            # The server answers it.
-            answer.status, answer.text = status_of(error.refusal), error.code.encode()
+            # The server sends the error response.
+            response.status, response.text = status_of(error.refusal), error.code.encode()
             raise
         finally:
             record(
@@ -150,11 +150,11 @@ class Recorder:
                 Call(
                     at=at,
                     request=_describe(scope, headers),
-                    status=answer.status,
-                    answer=answer.text[:_ANSWER_BYTES].decode(errors="replace"),
+                    status=response.status,
+                    answer=response.text[:_ANSWER_BYTES].decode(errors="replace"),
                     fetches=fetches,
                     sends=sent.digest.hexdigest() if is_sent else "",
-                    is_cut=how is not None,
+                    is_cut=interruption is not None,
                 ),
             )
 
@@ -164,23 +164,23 @@ class Recorder:
 
         if scope["path"].startswith("/v1/"):
             await refuse(scope, send, error.refusal)
-        else:  # the VXP API reads the body, and answers the error in its own form
+        else:  # the VXP API reads the body and reports the error in its own format
             await self._app(scope, receive, send)
 
     def _interruption(self, names: Iterable[str]) -> Interruption | None:
         for path in (self._settings.path(_INTERRUPTIONS) / name for name in names if name):
             try:
-                how = Interruption(path.read_text(encoding="utf-8"))
+                interruption = Interruption(path.read_text(encoding="utf-8"))
             except FileNotFoundError:
                 continue
-            if how in (Interruption.LATER, Interruption.CUT):
+            if interruption in (Interruption.LATER, Interruption.CUT):
                 path.unlink()
-            return how
+            return interruption
         return None
 
 
 class _Body:
-    """Forwards a request's body, and keeps its digest."""
+    """A wrapper that forwards a request body and computes its digest."""
 
     def __init__(self, receive: Receive) -> None:
         self._receive = receive
@@ -193,7 +193,7 @@ class _Body:
 
 
 class _Answer:
-    """Forwards an answer, and keeps its status and the beginning of its text."""
+    """A wrapper that forwards a response and records its status and first bytes."""
 
     def __init__(self, send: Send, *, is_cut: bool) -> None:
         self._send = send
@@ -218,7 +218,7 @@ class _Answer:
 
 
 def _fetched(path: str, headers: Mapping[bytes, bytes]) -> str:
-    """Return the first digits of the delivery that a call fetches, or ``""``."""
+    """Return the id prefix of the delivery that a request fetches, or ``""``."""
     found = _BODY.fullmatch(path)
     if found:
         return digits_of(found[1])
@@ -228,7 +228,7 @@ def _fetched(path: str, headers: Mapping[bytes, bytes]) -> str:
 
 
 def _describe(scope: Scope, headers: Mapping[bytes, bytes]) -> str:
-    """Return a call in one line; credentials are left out."""
+    """Describe a request in one line, without its credentials."""
     query = scope["query_string"].decode("latin-1")
     words = [scope["method"], scope["path"] + (f"?{query}" if query else "")]
     for name in _SHOWN:

@@ -1,4 +1,4 @@
-"""What the practice axis has recorded while a situation is played, and what that shows."""
+"""Check the records of a running scenario for what the vendor's system has done."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from axis.services.packages.results import Verdict
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Records:
-    """What the practice axis has recorded since a situation began."""
+    """The deliveries, packages and requests recorded since a scenario began."""
 
-    documents: Sequence[Delivery]  #: of new documents, for the vendor's system
-    deliveries: Sequence[Delivery]  #: of all packages, for the vendor's system
+    documents: Sequence[Delivery]  #: deliveries of new documents to the vendor's system
+    deliveries: Sequence[Delivery]  #: deliveries of all packages to the vendor's system
     asked: Sequence[str]  #: the system's offices, once for each change that they must answer
-    sent: Sequence[Verdict]  #: on what the vendor's system sent in this run, if accepted
+    sent: Sequence[Verdict]  #: accepted packages that the vendor's system sent in this run
     replied: Collection[str]  #: the DocumentIds to which it replied
     calls: Sequence[Call]
 
@@ -32,7 +32,7 @@ class Records:
         return [delivery for delivery in self.deliveries if delivery.state is not State.RECALLED]
 
     def progress(self) -> object:
-        """Return a value that changes when the system does something new, and not if it repeats."""
+        """Return a value that changes when the system makes progress, but not on repeats."""
         return (
             [(delivery.id, delivery.state, delivery.status_code) for delivery in self.deliveries],
             {(sent.package.about_delivery_id, sent.package.status_code) for sent in self.sent},
@@ -41,33 +41,33 @@ class Records:
 
 
 def all_fetched(records: Records) -> bool:
-    """Tell whether the system has fetched every delivery."""
+    """Return whether the system has fetched every delivery."""
     return all(delivery.fetched_at is not None for delivery in records.given())
 
 
 def all_taken(records: Records) -> bool:
-    """Tell whether the system refused no delivery."""
+    """Return whether the system has refused no delivery."""
     return all(delivery.state is not State.REFUSED for delivery in records.deliveries)
 
 
 def all_whole(records: Records) -> bool:
-    """Tell whether no delivery broke off without being fetched again."""
+    """Return whether every delivery was fetched at least once without interruption."""
     whole = {call.fetches for call in records.calls if not call.is_cut and call.status < 300}
     return {digits_of(delivery.id) for delivery in records.given()} <= whole
 
 
 def all_confirmed(records: Records) -> bool:
-    """Tell whether every delivery is confirmed."""
+    """Return whether every delivery is confirmed."""
     return all(delivery.state is State.CONFIRMED for delivery in records.given())
 
 
 def all_reported(records: Records) -> bool:
-    """Tell whether every office addressed has reported a status."""
+    """Return whether every addressed office has reported a status."""
     return all(delivery.status_code is not None for delivery in records.documents)
 
 
 def all_answered(records: Records) -> bool:
-    """Tell whether every request for a change is answered."""
+    """Return whether every change request has been answered."""
     offices = {delivery.id: delivery.address for delivery in records.deliveries}
     packages = [sent.package for sent in records.sent]
     answers = [p.about_delivery_id for p in packages if p.status_code in ANSWERS]
@@ -76,17 +76,17 @@ def all_answered(records: Records) -> bool:
 
 
 def does(package: Package, kind: BusinessType) -> bool:
-    """Tell whether a package is a document, or a recall, update or replacement of one."""
+    """Return whether a package has a business type such as new, recall or update."""
     return package.business_type == kind  # other messages have none
 
 
 def has_sent(records: Records) -> bool:
-    """Tell whether the system sent a document."""
+    """Return whether the system has sent a document."""
     return any(does(sent.package, BusinessType.NEW) for sent in records.sent)
 
 
 def is_unanswered(sent: Verdict) -> bool:
-    """Tell whether a document is on its way, and no office reported on it."""
+    """Return whether a sent document is neither recalled nor reported on by any office."""
     return does(sent.package, BusinessType.NEW) and all(
         delivery.status_code is None and delivery.state is not State.RECALLED
         for delivery in sent.deliveries
@@ -94,36 +94,36 @@ def is_unanswered(sent: Verdict) -> bool:
 
 
 def has_sent_another(records: Records) -> bool:
-    """Tell whether there is a document of the system on which nobody reported."""
+    """Return whether the system has sent a document that has no status yet."""
     return any(map(is_unanswered, records.sent))
 
 
 def has_recalled(records: Records) -> bool:
-    """Tell whether the system recalled a document."""
+    """Return whether the system has recalled a document."""
     return any(does(sent.package, BusinessType.RECALL) for sent in records.sent)
 
 
 def has_replied(records: Records) -> bool:
-    """Tell whether the system replied to a document."""
+    """Return whether the system has replied to a document."""
     return bool(records.replied)
 
 
 def has_asked(records: Records) -> bool:
-    """Tell whether the system called while it was refused."""
+    """Return whether the system sent a request while its requests were being refused."""
     return any(call.is_cut for call in records.calls)
 
 
 def has_sent_again(records: Records) -> bool:
-    """Tell whether what was sent when an answer was lost came again."""
+    """Return whether the system resent every package whose response was lost."""
     sent = [call for call in records.calls if call.sends]
     lost = {call.sends for call in sent if call.is_cut}
     return bool(lost) and lost <= {call.sends for call in sent if not call.is_cut}
 
 
 def has_parts(records: Records) -> bool:
-    """Tell whether an attachment apart was fetched."""
+    """Return whether the system has fetched a detached attachment."""
     return any(_PART.search(call.request) and not call.is_cut for call in records.calls)
 
 
-#: Calls that fetch an attachment apart; the VXP API has it inside the document.
+#: Requests that fetch a detached attachment. The VXP API embeds it in the document.
 _PART: Final = re.compile(r"/deliveries/[^/]+/parts/|^request\.fetch .*\"part\": *\"|Edoc ")

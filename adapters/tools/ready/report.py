@@ -1,4 +1,4 @@
-"""Writes results for people, and the report that the practice axis signs."""
+"""Format scenario results, and write and verify the signed test report."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from axis.services.ledger.signing import signer_named
 
 #: The name of the key that signs reports.
 _SIGNER: Final = "axis-ready"
-_ANSWER: Final = 400  #: characters of an answer that are shown
+_ANSWER: Final = 400  #: characters of a response that are shown
 _ESCAPED: Final = re.compile(r"\\u([0-9a-f]{4})")
 
 _PASSED: Final = Words("passed", "đạt")
@@ -37,7 +37,7 @@ _SUM: Final = Words(
 
 
 def lines_of(result: Result, lang: Lang) -> Iterator[str]:
-    """Yield a result as a row of a table, and below it the explanation of a fault."""
+    """Yield a scenario result as a table row, followed by the explanation of any failure."""
     word = _PASSED if result.has_passed else _FAILED if result.is_played else _SKIPPED
     title = result.situation.title.in_language(lang)
     yield f"{word.in_language(lang):<10}  {result.situation.name:<22}  {title}"
@@ -48,13 +48,13 @@ def lines_of(result: Result, lang: Lang) -> Iterator[str]:
 
 
 def summary_of(results: Sequence[Result], lang: Lang) -> str:
-    """Return how many situations passed."""
+    """Return a summary line with the number of scenarios that passed."""
     passed = sum(result.has_passed for result in results)
     return _SUM.in_language(lang).format(passed=passed, all=len(results))
 
 
 def row_of(result: Result) -> Mapping[str, Any]:
-    """Return a result for programs."""
+    """Convert a scenario result into a dictionary for JSON output."""
     fault, hint = result.fault, result.situation.hint
     row: dict[str, Any] = {
         "situation": result.situation.name,
@@ -84,7 +84,7 @@ def write_report(
     *,
     load: Load | None = None,
 ) -> str:
-    """Write the signed report; return the key that verifies it."""
+    """Write the signed report and return the key that verifies it."""
     signer = signer_named(axis.settings, _SIGNER)
     rows = [line for result in results for line in lines_of(result, lang)]
     if load is not None:
@@ -96,10 +96,10 @@ def write_report(
 
 
 def read_report(path: Path, key: VerifierKey) -> str:
-    """Return the text of a report.
+    """Verify the signature of a report and return its text.
 
     Raises:
-        AxisError: it is no report, or was changed after it was signed with this key.
+        AxisError: the file is not a report, or was changed after it was signed with this key.
     """
     note = parse_note(read_file(path))
     verify_note(note, [key])
@@ -114,10 +114,10 @@ def _explain(result: Result, fault: Fault, lang: Lang) -> Iterator[tuple[str, st
         yield mistake.code, mistake.does.in_language(lang).format(title=title)
     if fault.call is not None:
         yield _REQUEST.in_language(lang), fault.call.request
-        # VXP answers are written in ASCII, with escapes for Vietnamese letters.
-        said = _ESCAPED.sub(lambda found: chr(int(found[1], 16)), fault.call.answer)
-        # Answers by AMQP have no status.
-        status = f"HTTP {fault.call.status} " if fault.call.status or not said else ""
-        answer = f"{status}{said[:_ANSWER]}".rstrip()
+        # VXP responses are written in ASCII, with escapes for Vietnamese letters.
+        response_text = _ESCAPED.sub(lambda found: chr(int(found[1], 16)), fault.call.answer)
+        # AMQP responses have no status.
+        status = f"HTTP {fault.call.status} " if fault.call.status or not response_text else ""
+        answer = f"{status}{response_text[:_ANSWER]}".rstrip()
         yield _ANSWERED.in_language(lang), answer
     yield _FIX.in_language(lang), fault.fix.in_language(lang)

@@ -1,4 +1,4 @@
-"""What a vendor's system must do, and what to correct if it does not."""
+"""Define the requirements for a vendor's system, each with advice for fixing a failure."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ from adapters.tools.ready.words import Words
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Requirement:
-    """Something that the system must do."""
+    """A requirement that the vendor's system must meet in a scenario."""
 
-    code: str  #: names the fault if it does not
+    code: str  #: failure code if the requirement is not met
     wants: Words
     fix: Words
     is_met: Callable[[Records], bool]
@@ -187,7 +187,7 @@ WITH_PARTS: Final = Requirement(
     ),
     is_met=has_parts,
 )
-#: Always required, of what the system does by itself.
+#: Checked in every scenario, without being listed in its steps.
 KEPT: Final = Requirement(
     code="delivery-refused",
     wants=Words("take every delivery", "tiếp nhận mọi lượt giao"),

@@ -1,4 +1,4 @@
-"""Plays the situations one after the other, and collects the results."""
+"""Run the scenarios one after the other and collect their results."""
 
 from __future__ import annotations
 
@@ -18,23 +18,23 @@ from adapters.tools.ready.scenario import Situation
 from adapters.tools.ready.sizes import USUAL, Sizes
 from adapters.tools.ready.stage import Fault, FaultError, Patience, Stage
 
-#: A person has this long to connect the system.
+#: Time that the user has to connect the system.
 CONNECT_S: Final = 900.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Result:
-    """What became of a situation."""
+    """The result of running one scenario against a vendor's system."""
 
     situation: Situation
     seconds: float = 0.0
     fault: Fault | None = None
-    mistake: Mistake | None = None  #: behind the fault, if the calls show it
+    mistake: Mistake | None = None  #: cause of the failure, if the requests show it
     is_played: bool = True
 
     @property
     def has_passed(self) -> bool:
-        """Whether the system did everything that it had to."""
+        """Whether the scenario ran and the system met all its requirements."""
         return self.is_played and self.fault is None
 
 
@@ -48,18 +48,18 @@ async def play(
     connect_s: float = CONNECT_S,
     sizes: Sizes = USUAL,
 ) -> list[Result]:
-    """Play situations against the system that is connected to a running practice axis.
+    """Run scenarios against the system that is connected to a running practice axis.
 
-    If the system does not even fetch the first document, the others are not played.
+    If the system does not even fetch the first document, the other scenarios are skipped.
 
     Args:
         axis: the practice axis.
-        situations: which to play.
-        is_over: decides when a situation has failed.
+        situations: the scenarios to run.
+        is_over: decides when a scenario has timed out.
         tell: called with each result.
-        ask: called with what the system must do, if that takes long.
+        ask: called with the pending requirement if the system takes long to meet it.
         connect_s: how long to wait for the system.
-        sizes: of the large situations.
+        sizes: the sizes for the large scenarios.
 
     Raises:
         AxisError: see :func:`adapters.tools.ready.connecting.wait_for_system`.

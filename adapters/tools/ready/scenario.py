@@ -1,4 +1,4 @@
-"""What a situation is: steps that are played with the vendor's system."""
+"""Define a scenario as a sequence of steps that are run against the vendor's system."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ from adapters.tools.ready.practice import Api
 from adapters.tools.ready.steps import Step
 from adapters.tools.ready.words import Words
 
-#: The APIs whose calls can be interrupted one by one.
+#: The APIs whose requests can be interrupted individually.
 BY_HTTP: Final = frozenset({Api.HTTP, Api.VXP, Api.WEBHOOK})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Situation:
-    """Something that happens on an ordinary day."""
+    """A test scenario that models an everyday exchange with the vendor's system."""
 
     name: str
     title: Words
     steps: Sequence[Step]
-    hint: Words  #: what is easily missed, shown with a fault
-    apis: Collection[Api] = frozenset(Api)  #: by which it can happen
+    hint: Words  #: a common pitfall, shown when the scenario fails
+    apis: Collection[Api] = frozenset(Api)  #: the APIs to which the scenario applies

@@ -1,4 +1,4 @@
-"""How large the large situations are."""
+"""Define the sizes and durations of the long-running scenarios."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from typing import Final
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Sizes:
-    """Figures of the situations that take long; the defaults are those of an ordinary run."""
+    """The sizes of the long-running scenarios, with defaults for an ordinary run."""
 
-    part_bytes: int = 16 * 1024 * 1024  #: of an attachment that travels apart
-    recipients: int = 91  #: of one document
+    part_bytes: int = 16 * 1024 * 1024  #: size of a detached attachment
+    recipients: int = 91  #: number of recipients of one document
     rush: int = 40  #: documents at once, while the system works
-    backlog: int = 110  #: documents that wait; the HTTP API lists 100 at a time
+    backlog: int = 110  #: pending documents; the HTTP API lists 100 at a time
     away_s: float = 5.0  #: how long the axis cannot be reached
 
 

@@ -1,4 +1,4 @@
-"""One situation while it is played: what the other side does, and what the system must do then."""
+"""Send the packages of a running scenario and wait for the vendor's system to react."""
 
 from __future__ import annotations
 
@@ -40,29 +40,29 @@ from axis.trust.values import Shape
 
 CENTRE_SYSTEM: Final = system_of(CENTRE).system_id
 _LOOK_FIRST_S: Final = 0.1
-_LOOK_MOST_S: Final = 1.0  #: reading the records costs the more, the longer a run is
-#: After this time a person is told what the system must do.
+_LOOK_MOST_S: Final = 1.0  #: reading the records gets slower as a run goes on
+#: After this time, the user is told which requirement is pending.
 _ASK_S: Final = 2.0
 _PAGE: Final = 500
 
 
-#: Decides when a situation has failed, by the seconds since the system last did something new, and
-#: its calls since then.
+#: Decides whether a scenario has timed out, given the seconds since the system last made progress
+#: and its requests since then.
 Patience = Callable[[float, Sequence[Call]], bool]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Fault:
-    """What a system did wrong, and what to do about it."""
+    """A failure of the vendor's system in a scenario, with advice for fixing it."""
 
     code: str
-    wants: Words  #: what it should have done, or why its package was refused
+    wants: Words  #: the expected behaviour, or why the system's package was refused
     fix: Words
-    call: Call | None  #: that shows it
+    call: Call | None  #: the request that shows the failure
 
 
 class FaultError(Exception):
-    """The system did something wrong; ends the situation."""
+    """An error that ends a scenario because the vendor's system failed a requirement."""
 
     def __init__(self, fault: Fault) -> None:
         super().__init__(fault.code)
@@ -71,19 +71,19 @@ class FaultError(Exception):
 
 @dataclass(slots=True, kw_only=True)
 class Stage:
-    """A situation that is being played."""
+    """The state and operations of a running scenario."""
 
     axis: PracticeAxis
     offices: DemoOffices
-    number: str  #: begins the numbers of its documents; no other situation has the same
+    number: str  #: prefix of the scenario's document numbers, unique to the scenario
     is_over: Patience
     sizes: Sizes
     run_began: datetime
     began: datetime
-    ask: Callable[[Requirement], None]  #: tells a person what is waited for
+    ask: Callable[[Requirement], None]  #: tells the user which requirement is pending
     documents: list[DocumentEnvelope] = field(default_factory=list)
     originals: list[Package] = field(default_factory=list)  #: new documents
-    packages: list[Package] = field(default_factory=list)  #: all that the other side sent
+    packages: list[Package] = field(default_factory=list)  #: all that the Government Office sent
     asked: list[str] = field(default_factory=list)  #: see :class:`Records`
     _numbers: Iterator[int] = field(default_factory=count)
 
@@ -103,11 +103,11 @@ class Stage:
         """Send a package from the Government Office.
 
         Args:
-            unsigned: its bytes without a signature.
-            to: the offices whose next call for it is interrupted.
-            interrupted: how.
-            signer: signs it; default: the office's usual one.
-            apart: the SHA-256 of attachments that travel apart, by content id.
+            unsigned: the package without a signature.
+            to: the offices whose next request for the package is interrupted.
+            interrupted: the kind of interruption.
+            signer: the signer to use instead of the office's usual one.
+            apart: the SHA-256 digests of detached attachments, by content id.
         """
         shape = Shape.WHOLE if apart is None else Shape.MANIFEST
         signed = sign(unsigned, signer or self.axis.signers[CENTRE], shape, apart=apart)
@@ -118,31 +118,32 @@ class Stage:
             )
         package = await self.offices.send(CENTRE, signed)
         if package.refusal is not None:
-            # A fault of the situation, not of the system: the axis must accept its own side.
+            # This is a bug in the scenario, as the axis must accept the packages of its own test
+            # office.
             raise RuntimeError(f"{package.refusal.code}: {package.refusal.text()}")
         self.packages.append(package)
         return package
 
     async def interrupt(self, what: Iterable[UUID | str], how: Interruption) -> None:
-        """Interrupt calls; the AMQP API has none, and can only be away as a whole."""
+        """Interrupt requests, or stop the whole API if the system uses AMQP."""
         if self.axis.api is Api.AMQP:
             await asyncio.to_thread(self.axis.stop_apis)
         for each in what:
             interrupt(self.axis.settings, each, how)
 
     async def end_interruptions(self) -> None:
-        """Let the system reach the axis again."""
+        """End all interruptions, so that the system can reach the axis again."""
         end_interruptions(self.axis.settings)
         await asyncio.to_thread(self.axis.start_apis)
 
     async def demand(self, requirement: Requirement) -> None:
-        """Wait until the system has done something.
+        """Wait until the vendor's system meets a requirement.
 
         Raises:
-            FaultError: it did nothing new for too long, or something wrong.
+            FaultError: the system made no progress for too long, or did something wrong.
         """
         seen: object = None
-        since, ask_at, look_s = 0.0, time.time() + _ASK_S, _LOOK_FIRST_S
+        since, ask_at, interval_s = 0.0, time.time() + _ASK_S, _LOOK_FIRST_S
         while True:
             records, refused = await asyncio.to_thread(self._read)
             if refused is not None:
@@ -161,12 +162,12 @@ class Stage:
             if time.time() >= ask_at:
                 self.ask(requirement)
                 ask_at = math.inf
-            await asyncio.sleep(look_s)
-            look_s = min(look_s * 1.2, _LOOK_MOST_S)
+            await asyncio.sleep(interval_s)
+            interval_s = min(interval_s * 1.2, _LOOK_MOST_S)
 
     @property
     def largest_part(self) -> int:
-        """How large an attachment the system's API can give out, in bytes."""
+        """The maximum size of an attachment that the system's API can deliver, in bytes."""
         # VXP clients get all attachments inside the package.
         packages = self.axis.settings.limits.package_bytes
         return (
@@ -174,7 +175,7 @@ class Stage:
         )
 
     def vendor_deliveries(self) -> list[Delivery]:
-        """Return the deliveries that the other side has not fetched of the system's document."""
+        """Return the deliveries of the system's document that await the Government Office."""
         return [
             delivery
             for delivery in self._vendor_package(BusinessType.NEW).deliveries
@@ -182,7 +183,7 @@ class Stage:
         ]
 
     def vendor_document(self, kind: BusinessType = BusinessType.NEW) -> DocumentEnvelope:
-        """Return the newest document or recall that the system sent, unanswered if there is one."""
+        """Return the system's newest document or recall, preferring an unanswered one."""
         return self._envelope(self._vendor_package(kind).package)
 
     def _vendor_package(self, kind: BusinessType) -> Verdict:
@@ -225,7 +226,7 @@ class Stage:
         return records, next((package.refusal for package in now if package.refusal), None)
 
     def _sent(self, since: datetime) -> Iterator[Verdict]:
-        """Yield the verdicts on what the system sent since then, newest first."""
+        """Yield the verdicts on the packages the system sent since a time, newest first."""
         before = None
         while True:
             page = sent_packages(self.axis.engine, SYSTEM, before=before, limit=_PAGE)
@@ -239,34 +240,37 @@ class Stage:
             before = (page[-1].package.decided_at, page[-1].package.id)
 
 
-#: How the VXP API and the AMQP API begin the answer to what they refuse.
+#: Prefixes of the responses with which the VXP API and the AMQP API refuse a request.
 _REFUSALS: Final = ('{"status": "FAIL"', '{"type":"refused"', '{"type":"request-refused"')
 
 
 def is_failed(call: Call) -> bool:
-    """Tell whether a call was answered with an error, in the form of its API."""
+    """Return whether a request received an error response, in the format of its API."""
     return call.status >= 400 or call.answer.startswith(_REFUSALS)
 
 
 def _fault_of(refusal: Refusal, calls: Sequence[Call]) -> Fault:
-    """Return the fault that is a refused package."""
-    shows = [call for call in calls if refusal.code in call.answer]
+    """Convert the refusal of a package into a scenario failure."""
+    relevant = [call for call in calls if refusal.code in call.answer]
     return Fault(
         code=refusal.code,
         wants=Words(refusal.text("en"), refusal.text("vi")),
         fix=Words(refusal.hint("en"), refusal.hint("vi")),
-        call=shows[-1] if shows else None,
+        call=relevant[-1] if relevant else None,
     )
 
 
 def _missing(requirement: Requirement, calls: Sequence[Call]) -> Fault:
-    """Return the fault that something was not done, with the last error or else the last call."""
+    """Build the failure for an unmet requirement, with the most relevant request.
+
+    That is the last failed request, else the last fetch, else the last request.
+    """
     failed = [call for call in calls if is_failed(call) and not call.is_cut]
     fetches = [call for call in calls if call.fetches]
-    shows = failed or fetches or calls
+    relevant = failed or fetches or calls
     return Fault(
         code=requirement.code,
         wants=requirement.wants,
         fix=requirement.fix,
-        call=shows[-1] if shows else None,
+        call=relevant[-1] if relevant else None,
     )

@@ -1,4 +1,4 @@
-"""The steps of situations: what the Government Office sends, and what the system must do."""
+"""Build the scenario steps that send packages and wait for the vendor's system."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def document(
     variant: Variant = usual,
     interrupted: Interruption | None = None,
 ) -> Step:
-    """Send a new document to offices of the system, or else to the province."""
+    """Return a step that sends a new document to the given offices, or to the province."""
 
     async def step(stage: Stage) -> None:
         envelope = variant(stage, _compose(stage, to or (PROVINCE,), subject, [file]))
@@ -68,7 +68,7 @@ def document(
 
 
 def many_files(count: int) -> Step:
-    """Send a document with many attachments."""
+    """Return a step that sends a document with many attachments."""
 
     async def step(stage: Stage) -> None:
         names = [f"phụ lục {number}.txt" for number in range(1, count + 1)]
@@ -80,7 +80,7 @@ def many_files(count: int) -> Step:
 
 
 def circular() -> Step:
-    """Send a document to many offices, one of them the system's."""
+    """Return a step that sends a document to many offices, including one of the vendor's."""
 
     async def step(stage: Stage) -> None:
         others = crowd(stage.sizes.recipients - 1)
@@ -92,7 +92,7 @@ def circular() -> Step:
 
 
 def many_documents(count: Callable[[Sizes], int]) -> Step:
-    """Send many documents at once."""
+    """Return a step that sends many documents at once."""
 
     async def step(stage: Stage) -> None:
         envelopes = [
@@ -104,7 +104,7 @@ def many_documents(count: Callable[[Sizes], int]) -> Step:
 
 
 def large_part() -> Step:
-    """Send a document whose attachment travels apart, as a part."""
+    """Return a step that sends a document with a large detached attachment."""
 
     async def step(stage: Stage) -> None:
         envelope = _compose(stage, (PROVINCE,), _SUBJECT, ["ban-do.bin"])
@@ -125,7 +125,10 @@ def large_part() -> Step:
 
 
 def short_lived(valid: timedelta, *, is_over: bool = False) -> Step:
-    """Send a document signed with a certificate that ends soon, or is over when it is fetched."""
+    """Return a step that sends a document signed with a certificate that expires soon.
+
+    With ``is_over``, the certificate has expired by the time the document can be fetched.
+    """
 
     async def step(stage: Stage) -> None:
         signer = await asyncio.to_thread(stage.axis.new_signer, valid=valid)
@@ -146,7 +149,7 @@ def short_lived(valid: timedelta, *, is_over: bool = False) -> Step:
 
 
 def redirected() -> Step:
-    """Send a document to an office without a system; the operator redirects it to the system's."""
+    """Return a step that redirects a document from an unconnected office to the vendor's."""
 
     async def step(stage: Stage) -> None:
         await _send_new(stage, _compose(stage, CROWD[:1], _SUBJECT, [_FILE]), {"1": _TEXT})
@@ -164,13 +167,13 @@ def redirected() -> Step:
             now=datetime.now(UTC),
         )
         if done.refused:
-            raise RuntimeError(done.refused[0][1].code)  # a fault of the situation
+            raise RuntimeError(done.refused[0][1].code)  # a bug in the scenario
 
     return step
 
 
 def task() -> Step:
-    """Send a message of the type ``task``, which the system was said to take."""
+    """Return a step that subscribes the system to ``task`` messages and sends it one."""
 
     async def step(stage: Stage) -> None:
         await asyncio.to_thread(stage.axis.let_tasks_come)
@@ -187,11 +190,14 @@ def task() -> Step:
 
 
 def change(kind: BusinessType, *to: str) -> Step:
-    """Recall, update or replace the last document, for all its offices or only for some."""
+    """Return a step that recalls, updates or replaces the last document.
+
+    The change applies to the given offices, or by default to all recipients of the document.
+    """
 
     async def step(stage: Stage) -> None:
         if stage.asked:
-            await asyncio.sleep(1.0)  # two answers of one second may have the same bytes
+            await asyncio.sleep(1.0)  # two replies within one second could be identical
         old = stage.documents[-1]
         offices = to or tuple(recipient.organ_id for recipient in old.recipients)
         if kind is BusinessType.REPLACE:
@@ -215,7 +221,7 @@ def change(kind: BusinessType, *to: str) -> Step:
 
 
 def again() -> Step:
-    """Send the last document a second time, signed anew, so that its bytes differ."""
+    """Return a step that resends the last document with different bytes, newly signed."""
 
     async def step(stage: Stage) -> None:
         envelope = stage.documents[-1]
@@ -225,7 +231,7 @@ def again() -> Step:
 
 
 def collect() -> Step:
-    """Let the Government Office fetch the document that the system sent."""
+    """Return a step in which the Government Office fetches the system's document."""
 
     async def step(stage: Stage) -> None:
         for delivery in stage.vendor_deliveries():
@@ -235,7 +241,7 @@ def collect() -> Step:
 
 
 def statuses(*codes: StatusCode, about: BusinessType = BusinessType.NEW) -> Step:
-    """Report statuses about the document that the system sent or recalled last, in this order."""
+    """Return a step that sends statuses for the system's last document or recall, in order."""
 
     async def step(stage: Stage) -> None:
         envelope = stage.vendor_document(about)
@@ -249,7 +255,7 @@ def statuses(*codes: StatusCode, about: BusinessType = BusinessType.NEW) -> Step
 
 
 def interrupt(what: str, how: Interruption) -> Step:
-    """Interrupt the sending of a package, or all calls."""
+    """Return a step that interrupts package submissions or all requests."""
 
     async def step(stage: Stage) -> None:
         await stage.interrupt([what], how)
@@ -258,7 +264,7 @@ def interrupt(what: str, how: Interruption) -> Step:
 
 
 def let_fetch() -> Step:
-    """End the interruptions."""
+    """Return a step that ends all interruptions."""
 
     async def step(stage: Stage) -> None:
         await stage.end_interruptions()
@@ -267,7 +273,7 @@ def let_fetch() -> Step:
 
 
 def go_away() -> Step:
-    """Let the system not reach the axis."""
+    """Return a step that stops the APIs, making the axis unreachable."""
 
     async def step(stage: Stage) -> None:
         await asyncio.to_thread(stage.axis.stop_apis)
@@ -276,7 +282,7 @@ def go_away() -> Step:
 
 
 def come_back() -> Step:
-    """Let the system reach the axis again after a while."""
+    """Return a step that restarts the APIs after a delay."""
 
     async def step(stage: Stage) -> None:
         await asyncio.sleep(stage.sizes.away_s)
@@ -286,7 +292,7 @@ def come_back() -> Step:
 
 
 def must(*requirements: Requirement) -> Step:
-    """Wait until the system has done something."""
+    """Return a step that waits until the system meets the given requirements."""
 
     async def step(stage: Stage) -> None:
         for requirement in requirements:
@@ -337,7 +343,7 @@ def _office(code: str) -> Organization:
 
 
 async def _pieces(size: int, seed: str) -> AsyncIterator[bytes]:
-    """Yield so many bytes that nobody has seen yet."""
+    """Yield ``size`` bytes of content, unique to the seed, in chunks."""
     block = hashlib.shake_256(seed.encode()).digest(_MIB)
     while size > 0:
         yield block[:size]

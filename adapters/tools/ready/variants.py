@@ -1,4 +1,4 @@
-"""Ways in which offices write a document otherwise than usual."""
+"""Modify a document envelope to produce the unusual variants that offices send."""
 
 from __future__ import annotations
 
@@ -16,28 +16,28 @@ Variant = Callable[[Stage, DocumentEnvelope], DocumentEnvelope]
 
 
 def usual(_stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope:
-    """Write it as usual."""
+    """Return the envelope unchanged."""
     return envelope
 
 
 def express(_stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope:
-    """Give it the priority "hỏa tốc"."""
+    """Return the envelope with the express priority ("hỏa tốc")."""
     return replace(envelope, other_info=OtherInfo(priority=3))
 
 
 def due(_stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope:
-    """Ask for a reply within five days."""
+    """Return the envelope with a reply due within five days."""
     day = datetime.now(VIETNAM).date() + timedelta(days=5)
     return replace(envelope, due_date=write_date(day), steering_type=1)
 
 
 def without_number(_stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope:
-    """Write that it has no number, as in invitations."""
+    """Return the envelope without a document number, as in invitations."""
     return replace(envelope, code=Code(number="N/A", notation="N/A"))
 
 
 def about_the_last(stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope:
-    """Refer to the document before it."""
+    """Return the envelope with a reference to the previous document."""
     last = stage.documents[-1]
     reference = ResponseFor(
         organ_id=last.sender.organ_id,
@@ -49,5 +49,5 @@ def about_the_last(stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope
 
 
 def with_the_last_id(stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope:
-    """Give it the DocumentId of the document before it, by mistake."""
+    """Return the envelope with the previous document's DocumentId, as if by mistake."""
     return replace(envelope, document_id=stage.documents[-1].document_id)

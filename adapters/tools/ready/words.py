@@ -1,4 +1,4 @@
-"""A text in the two languages of the axis."""
+"""Represent a text in both English and Vietnamese."""
 
 from __future__ import annotations
 
@@ -15,5 +15,5 @@ class Words:
     vi: str
 
     def in_language(self, lang: Lang) -> str:
-        """Return the text in a language."""
+        """Return the text in the given language."""
         return self.vi if lang == "vi" else self.en

@@ -1,8 +1,8 @@
-"""A private PostgreSQL server with production durability: checksums, fsync, passwords.
+"""Run a private PostgreSQL server with checksums, fsync and passwords, as in production.
 
-PostgreSQL refuses to run as root; for root it runs as the account ``postgres``, else ``nobody``. If
-that account cannot enter the folder, the data are in a temporary folder, which is deleted at the
-end.
+PostgreSQL refuses to run as root, so root runs it as the account ``postgres``, or else ``nobody``.
+If that account cannot enter the folder, the data are kept in a temporary folder, which is deleted
+at the end.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ log_timezone = 'UTC'
 
 
 def find_postgresql() -> Path:
-    """Return the folder with the programs of the newest installed version.
+    """Return the folder with the programs of the newest installed PostgreSQL version.
 
     Raises:
         NoPostgreSQLError: PostgreSQL is neither in the usual folders nor on the PATH.
@@ -66,7 +66,10 @@ def find_postgresql() -> Path:
 
 
 class PrivatePostgreSQL(PrivateServer):
-    """A private PostgreSQL server; see :class:`axis.operations.embedded.server.PrivateServer`."""
+    """A private PostgreSQL server for tools and tests.
+
+    See :class:`axis.operations.embedded.server.PrivateServer`.
+    """
 
     name: ClassVar[str] = "PostgreSQL"
 
@@ -111,7 +114,7 @@ class PrivatePostgreSQL(PrivateServer):
         self._execute(f'drop database if exists "{name}" with (force)')
 
     def remove(self) -> None:
-        """Kill the server and delete its folder and data, also where the data are elsewhere."""
+        """Kill the server and delete its folder and data, even if the data are stored elsewhere."""
         self._state = self._state or self._read_state()
         super().remove()
         if self._state and self._is_elsewhere():
@@ -213,7 +216,7 @@ class PrivatePostgreSQL(PrivateServer):
 
 
 def _account() -> dict[str, Any]:
-    """Return user and group as which root runs the server; empty for other users."""
+    """Return the user and group under which root runs the server, or nothing if not root."""
     if os.geteuid() != 0:
         return {}
     for name in ("postgres", "nobody"):

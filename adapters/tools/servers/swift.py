@@ -1,4 +1,4 @@
-"""A private object store with an S3 API: OpenStack Swift with one node or several.
+"""Run a private OpenStack Swift object store with an S3 API, on one or more nodes.
 
 Swift is a production object store: it syncs to disk before it answers, supports conditional puts,
 and replicates objects between its nodes. Here each node runs all four kinds of Swift processes. No
@@ -119,10 +119,10 @@ def find_swift() -> Path:
 
 
 class PrivateSwift(PrivateServer):
-    """A private Swift node; see :class:`axis.operations.embedded.server.PrivateServer`.
+    """A private OpenStack Swift node for tools and tests.
 
     Args:
-        folder, disposable: see there.
+        folder, disposable: see :class:`axis.operations.embedded.server.PrivateServer`.
         address: listening address: 127.0.0.1 (with free ports), or one that only this node uses.
         nodes: addresses of all nodes of the cluster, which replicate each other's objects.
         before: command prefix for its programs, such as one that enters a network namespace.
@@ -197,8 +197,8 @@ class PrivateSwift(PrivateServer):
         while True:
             url = obstore.sign(store, "PUT", "", timedelta(minutes=1))
             try:
-                asked = urllib.request.Request(url, method="PUT")  # noqa: S310  our own server
-                with urllib.request.urlopen(asked, timeout=10):  # noqa: S310
+                request = urllib.request.Request(url, method="PUT")  # noqa: S310  our own server
+                with urllib.request.urlopen(request, timeout=10):  # noqa: S310
                     return
             except urllib.error.HTTPError as error:
                 with error:
@@ -292,7 +292,7 @@ class PrivateSwift(PrivateServer):
             )
 
     def is_answering(self) -> bool:
-        """Return whether the proxy server answers."""
+        """Return whether Swift's proxy server responds to a health check."""
         connection = http.client.HTTPConnection(
             self.address, self._state["ports"]["proxy"], timeout=5
         )

@@ -1,4 +1,4 @@
-"""``axis bench doors``: measure the HTTP API on this machine."""
+"""The ``axis bench doors`` command, which benchmarks the HTTP API on this machine."""
 
 from __future__ import annotations
 

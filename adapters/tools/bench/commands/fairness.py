@@ -1,4 +1,4 @@
-"""``axis bench fairness``: measure how long urgent documents wait during a flood of others."""
+"""``axis bench fairness``: measure the latency of urgent documents during a backlog."""
 
 from __future__ import annotations
 

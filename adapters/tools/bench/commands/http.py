@@ -92,7 +92,7 @@ def http(
 
 
 def _target(url: str, pid: int | None) -> Target:
-    """Return the other server; only this machine's, because a bench sends all that it can."""
+    """Return the comparison server, which must be local because it gets the full load."""
     from urllib.parse import urlsplit
 
     from adapters.tools.bench.submissions import Target

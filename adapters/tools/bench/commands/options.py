@@ -1,4 +1,4 @@
-"""Shared by all benchmarks: options, working folder and database, and output of the figures."""
+"""Provide the options, working folder, database and output that all benchmarks share."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ _F = TypeVar("_F", bound=Callable[..., Any])
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Output:
-    """How the figures of a call are shown."""
+    """The options that control how the results of a benchmark are shown."""
 
     bench: str
     form: str | None  #: ``json`` or ``table``; None: a table on a terminal, else JSON
     html: Path | None
-    before: Mapping[str, Any] | None  #: figures to compare with
+    before: Mapping[str, Any] | None  #: results of an earlier run to compare with
     load: float  #: load average of the machine in the minute before the run
 
 
@@ -68,7 +68,7 @@ def output_options(bench: str) -> Callable[[_F], _F]:
 
 
 def _before(compare: Path, bench: str) -> Mapping[str, Any]:
-    """Read the figures to compare with, before anything is measured."""
+    """Read the results of an earlier run for comparison, before the benchmark starts."""
     from adapters.tools.bench.differences import parse_figures
 
     return parse_figures(read_file(compare), bench=bench, source=str(compare))
@@ -81,7 +81,7 @@ def servers_options(function: _F) -> _F:
 
 
 def numbers_of(connections: str) -> list[int]:
-    """Return the numbers of the option ``--connections``."""
+    """Parse the comma-separated numbers of the option ``--connections``."""
     try:
         return [int(word) for word in connections.split(",")]
     except ValueError as error:
@@ -119,9 +119,10 @@ def measured(
     amqp: str | None,
     pg: str | None,
 ) -> dict[str, Any]:
-    """Run a benchmark on RabbitMQ and PostgreSQL, and return its figures.
+    """Run a benchmark on RabbitMQ and PostgreSQL and return its results.
 
-    If PostgreSQL could lose a commit, nothing is measured: the result only says what is wrong.
+    If PostgreSQL could lose a commit, nothing is measured and the result only lists the unsafe
+    settings.
     """
     from adapters.tools.bench.servers import servers
     from adapters.tools.bench.validity import unsafe_settings
@@ -132,17 +133,20 @@ def measured(
         return measure(where, home)
 
 
-def finish(context: click.Context, figures: Mapping[str, Any], output: Output) -> None:
-    """Show the figures of a run; exit 1 if something makes them invalid, which is shown first."""
+def finish(context: click.Context, results: Mapping[str, Any], output: Output) -> None:
+    """Print the results of a benchmark, and exit with status 1 if they are invalid.
+
+    The reasons why they are invalid are printed first.
+    """
     from adapters.tools.bench.differences import differences
     from adapters.tools.bench.machine import describe_machine
 
-    wrong = list(figures.get("wrong", ()))
+    wrong = list(results.get("wrong", ()))
     for line in wrong:
         say(line)
     shown: dict[str, Any] = {"wrong": wrong} if wrong else {}
     machine = describe_machine() | {"load_before": output.load}
-    shown |= {"bench": output.bench, **figures, "wrong": wrong, "machine": machine}
+    shown |= {"bench": output.bench, **results, "wrong": wrong, "machine": machine}
     compared = differences(output.before, shown) if output.before is not None else []
     if output.html is not None:
         output.html.write_text(_page(shown, compared), encoding="utf-8")
@@ -157,11 +161,11 @@ def finish(context: click.Context, figures: Mapping[str, Any], output: Output) -
         context.exit(1)
 
 
-def _show(figures: Mapping[str, Any], compared: Sequence[Difference]) -> None:
+def _show(results: Mapping[str, Any], compared: Sequence[Difference]) -> None:
     from adapters.tools.bench.differences import flat
 
-    rows = [(f"machine.{name}", str(value)) for name, value in figures["machine"].items()]
-    rows += [(name, _cell(value)) for name, value in flat(figures).items()]
+    rows = [(f"machine.{name}", str(value)) for name, value in results["machine"].items()]
+    rows += [(name, _cell(value)) for name, value in flat(results).items()]
     if not compared:
         show_table(("figure", "value"), rows)
         return
@@ -172,7 +176,7 @@ def _show(figures: Mapping[str, Any], compared: Sequence[Difference]) -> None:
     show_table(("figure", "value", "before", "change"), table)
 
 
-def _page(figures: Mapping[str, Any], compared: Sequence[Difference]) -> str:
+def _page(results: Mapping[str, Any], compared: Sequence[Difference]) -> str:
     from adapters.tools.bench.page import write_page
 
     words = {
@@ -185,7 +189,7 @@ def _page(figures: Mapping[str, Any], compared: Sequence[Difference]) -> str:
         "change": translate("change"),
     }
     return write_page(
-        figures, title=f"axis bench {figures['bench']}", words=words, compared=compared
+        results, title=f"axis bench {results['bench']}", words=words, compared=compared
     )
 
 

@@ -11,7 +11,7 @@ from axis.store.bodies.store import StoredBody
 
 
 class Store(DiskBodies):
-    """A body store on disk that fails where the fault injector says so."""
+    """A body store on disk that fails when the fault injector triggers a fault."""
 
     def __init__(self, root: Path, injector: FaultInjector) -> None:
         """Store bodies below ``root``."""
@@ -19,7 +19,7 @@ class Store(DiskBodies):
         self._injector = injector
 
     def put(self, body: bytes) -> StoredBody:
-        """Store a body.
+        """Store a body, unless a fault is injected.
 
         Raises:
             BodyStoreFullError: the store is unavailable.
@@ -28,7 +28,7 @@ class Store(DiskBodies):
         return super().put(body)
 
     def read(self, digest: bytes) -> bytes:
-        """Return a body.
+        """Read a body by its digest, unless a fault is injected.
 
         Raises:
             BodyStoreFullError: the store is unavailable.

@@ -17,7 +17,7 @@ from axis.broker.publisher import OutgoingMessage
 
 
 class Broker:
-    """Queues that keep a message until it is acknowledged."""
+    """An in-memory message broker that keeps each message until it is acknowledged."""
 
     def __init__(self, injector: FaultInjector) -> None:
         """Start with empty queues."""
@@ -42,22 +42,22 @@ class Broker:
     async def publish_all(
         self, notices: Iterable[OutgoingMessage]
     ) -> Sequence[PublishUnconfirmedError | None]:
-        """Publish notices; return for each its failure or None."""
-        letters = list(notices)
-        if not letters:
+        """Publish notices and return the error of each, or None for success."""
+        outgoing = list(notices)
+        if not outgoing:
             return []
         if self._injector.hit(Point.PUBLISH):
-            return [_unconfirmed(key, Fault.REFUSES) for _, key, _ in letters]
-        for _, key, body in letters:
+            return [_unconfirmed(key, Fault.REFUSES) for _, key, _ in outgoing]
+        for _, key, body in outgoing:
             self._tags += 1
             message = Taken(body=body, delivery_tag=self._tags, redelivered=False, tries=0)
             self._queues[key].append(message)
         if self._injector.hit(Point.PUBLISHED):
-            return [_unconfirmed(key, Fault.UNCONFIRMED) for _, key, _ in letters]
-        return [None for _ in letters]
+            return [_unconfirmed(key, Fault.UNCONFIRMED) for _, key, _ in outgoing]
+        return [None for _ in outgoing]
 
     def tell_all(self, notices: Iterable[OutgoingMessage]) -> None:
-        """Drop these notices: they may be lost, because their receivers also poll the database."""
+        """Discard best-effort notices, whose receivers also poll the database."""
 
     async def queue_declare(self, queue: str, *, passive: bool) -> SimpleNamespace:
         """Return the number of messages in a queue."""
@@ -67,7 +67,7 @@ class Broker:
     # --- interface of the consumer ---
 
     def take(self, queue: str, *, most: int = 50) -> list[Taken]:
-        """Deliver up to ``most`` messages; they are kept until they are acknowledged."""
+        """Deliver a batch of messages from a queue, and keep them until acknowledged."""
         waiting = self._queues[queue]
         messages = [waiting.popleft() for _ in range(min(most, len(waiting)))]
         self._taken |= {message.delivery_tag: (queue, message) for message in messages}

@@ -1,4 +1,4 @@
-"""Invariants of recalls, updates and statuses, checked over the records of one event."""
+"""Check the invariants of recalls, updates and statuses after one event of the model."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from axis.envelope.values import BusinessType, StatusEnvelope
 
 
 def a_change_concerns_what_was_meant(moment: Moment) -> Iterator[str]:
-    """A change applies to one document, and to none that was sent after it."""
+    """Check that a change applies to one document only, and to none sent after it."""
     for axis, records in moment.after.items():
         known = set(moment.before[axis].requests)
         reached: dict[UUID, set[UUID]] = {}
@@ -26,30 +26,30 @@ def a_change_concerns_what_was_meant(moment: Moment) -> Iterator[str]:
             was_recalled = old is not None and old.state is State.RECALLED
             if request in known or request.outcome is Outcome.MOOT or was_recalled:
                 continue
-            asks = records.packages[request.package_id]
+            change = records.packages[request.package_id]
             target = records.packages[request.target_package_id]
-            if target.received_at > asks.received_at:
-                yield f"{moment.name(asks)} concerns {moment.name(target)}, sent after it"
-            receivers = set(moment.envelope(asks).addresses)
+            if target.received_at > change.received_at:
+                yield f"{moment.name(change)} concerns {moment.name(target)}, sent after it"
+            receivers = set(moment.envelope(change).addresses)
             delivery = records.deliveries[request.delivery_id]
-            is_recall = asks.business_type == BusinessType.RECALL or asks.status_code == "13"
+            is_recall = change.business_type == BusinessType.RECALL or change.status_code == "13"
             if is_recall and not receivers & _names_of(moment, axis, delivery):
-                yield f"{moment.name(asks)} also concerns the copy for {delivery.address}"
+                yield f"{moment.name(change)} also concerns the copy for {delivery.address}"
             if target.business_type == BusinessType.NEW:
-                reached.setdefault(asks.id, set()).add(target.id)
-        for asks_id, targets in reached.items():
+                reached.setdefault(change.id, set()).add(target.id)
+        for change_id, targets in reached.items():
             if len(targets) > 1:
-                asks = records.packages[asks_id]
-                yield f"{moment.name(asks)} concerns {len(targets)} documents"
+                change = records.packages[change_id]
+                yield f"{moment.name(change)} concerns {len(targets)} documents"
 
 
 def who_has_it_can_be_asked_for_it(moment: Moment) -> Iterator[str]:
-    """A recall stops unfetched deliveries, and asks the offices that have the document."""
+    """Check that a recall stops unfetched deliveries and asks the offices that fetched theirs."""
     records = moment.after[NATION]
     new = {package.id for package in moment.newly_judged()}
     again = {package.id for package in moment.judged()} - new
-    for asks in records.packages.values():
-        envelope = moment.envelope(asks)
+    for change in records.packages.values():
+        envelope = moment.envelope(change)
         if isinstance(envelope, StatusEnvelope):
             if envelope.status_code.value != "13":
                 continue
@@ -58,58 +58,58 @@ def who_has_it_can_be_asked_for_it(moment: Moment) -> Iterator[str]:
             target = envelope.business.document_id
         else:
             continue
-        meant = [
+        candidates = [
             document
             for document in records.packages.values()
             if document.document_id == target
             and document.accepted
             and document.business_type == BusinessType.NEW
-            and document.received_at < asks.received_at
+            and document.received_at < change.received_at
         ]
-        is_news = asks.id in new or any(document.id in new for document in meant)
+        is_news = change.id in new or any(document.id in new for document in candidates)
         if not is_news or not moment.is_clock_right:
             continue
         due = {
             document.id: concerned
-            for document in meant
+            for document in candidates
             if (concerned := list(_to_be_asked(moment, document, envelope.addresses)))
         }
         if len(due) != 1:
             continue  # nothing is left to recall, or it is ambiguous which document is meant
-        if not asks.accepted:
-            code = asks.refusal.code if asks.refusal else "–"
-            if not code.endswith(".ambiguous") or _may_be_meant(records, meant) <= due.keys():
-                yield f"{moment.name(asks)} is refused: {code}"
+        if not change.accepted:
+            code = change.refusal.code if change.refusal else "–"
+            if not code.endswith(".ambiguous") or _may_be_meant(records, candidates) <= due.keys():
+                yield f"{moment.name(change)} is refused: {code}"
             continue
         outcomes = {
             request.delivery_id: request.outcome
             for request in records.requests
-            if request.package_id == asks.id
+            if request.package_id == change.id
         }
         for delivery in next(iter(due.values())):
             outcome, after = outcomes.get(delivery.id), records.deliveries[delivery.id]
             is_again = delivery.package_id in again or after.routed_at != delivery.routed_at
             if after.state is State.RECALLED or is_again:
                 continue  # another recall of the batch stopped it, or its sender sent it again
-            if outcome is None and outcomes and len(meant) > 1 and _is_asked(records, delivery):
+            if outcome is None and outcomes and len(candidates) > 1 and _is_asked(records, delivery):
                 continue  # it was recalled before, so this recall means the other document
             if outcome is None:
-                yield f"{moment.name(asks)} is accepted; {delivery.address} is not asked"
+                yield f"{moment.name(change)} is accepted; {delivery.address} is not asked"
             elif delivery.fetched_at is not None and outcome in {Outcome.STOPPED, Outcome.MOOT}:
                 yield f"{delivery.address} has it, and the sender reads: {outcome.value}"
             elif not _is_had(delivery) and after.state in WAITS:
-                yield f"{moment.name(asks)} is accepted; {delivery.address} can still take it"
+                yield f"{moment.name(change)} is accepted; {delivery.address} can still take it"
 
 
 def _may_be_meant(records: Records, documents: Iterable[Package]) -> set[UUID]:
-    """Return the ids of the documents with an update or a status, which a recall may mean too."""
+    """Return the ids of documents that have an update or a status, as recall candidates."""
     targets = {r.target_package_id for r in records.requests if r.kind is Kind.UPDATE}
     targets |= {d.package_id for d in records.deliveries.values() if d.status_code is not None}
     return targets & {document.id for document in documents}
 
 
 def _is_asked(records: Records, delivery: Delivery) -> bool:
-    """Return whether an office was asked to give a document back, and has not refused."""
+    """Return whether an office was asked to return a document and has not refused."""
     return any(
         request.kind in STOPS and request.outcome in {Outcome.PENDING, Outcome.AGREED}
         for request in records.requests
@@ -118,7 +118,7 @@ def _is_asked(records: Records, delivery: Delivery) -> bool:
 
 
 def _to_be_asked(moment: Moment, document: Package, receivers: Iterable[str]) -> Iterator[Delivery]:
-    """Yield the deliveries, as before the event, that a recall to these receivers applies to."""
+    """Yield the deliveries that a recall to these receivers affects, as before the event."""
     before = moment.before[NATION].deliveries
     for now in moment.after[NATION].of_package(document.id):
         delivery = before.get(now.id, now)
@@ -130,7 +130,7 @@ def _to_be_asked(moment: Moment, document: Package, receivers: Iterable[str]) ->
 
 
 def _names_of(moment: Moment, axis: str, delivery: Delivery) -> set[str]:
-    """Return the codes by which a sender can refer to a delivery, or to those that it replaced."""
+    """Return the office codes that refer to a delivery or to the deliveries it replaced."""
     records, origin = moment.after[axis], delivery
     names = {delivery.address, moment.holder(delivery)}
     while origin.redirect_of is not None:
@@ -142,12 +142,12 @@ def _names_of(moment: Moment, axis: str, delivery: Delivery) -> set[str]:
 
 
 def _is_had(delivery: Delivery) -> bool:
-    """Return whether an office has a document: it fetched it, or has sent a status for it."""
+    """Return whether an office has fetched a document or sent a status for it."""
     return delivery.fetched_at is not None or delivery.status_code is not None
 
 
 def who_has_it_is_heard(moment: Moment) -> Iterator[str]:
-    """An office that has a document can send statuses for it, and can answer requests."""
+    """Check that an office that has a document can send statuses and answer requests."""
     before = moment.before[NATION]
     for package in moment.newly_judged():
         envelope = moment.envelope(package)
@@ -197,7 +197,7 @@ def who_has_it_is_heard(moment: Moment) -> Iterator[str]:
 
 
 def _is_ambiguous(refusal: str, records: Records, deliveries: Iterable[Delivery]) -> bool:
-    """Return whether a status was refused because it fits several documents, and it does."""
+    """Return whether a status was correctly refused for matching several documents."""
     packages = [records.packages[delivery.package_id] for delivery in deliveries]
     documents = {package.id for package in packages if package.business_type == BusinessType.NEW}
     return refusal == "status.ambiguous" and len(documents) > 1
@@ -208,14 +208,14 @@ def _named(records: Records, package_id: UUID) -> str | None:
 
 
 def a_request_reaches_who_is_asked(moment: Moment) -> Iterator[str]:
-    """An office that has to answer a recall request gets that request."""
+    """Check that an office that has to answer a recall request receives that request."""
     records = moment.after[NATION]
     for request in records.requests:
         if request.outcome is not Outcome.PENDING or request.kind not in STOPS:
             continue
         code = moment.offices[request.office_id]
         if code in moment.divided:
-            continue  # the rules of the split decide which office takes over what
+            continue  # the rules of the split determine the successor
         asked = moment.successors.get(code, code)
         if all(
             moment.holder(delivery) != asked for delivery in records.of_package(request.package_id)
@@ -225,7 +225,7 @@ def a_request_reaches_who_is_asked(moment: Moment) -> Iterator[str]:
 
 
 def an_update_reaches_whom_it_adds(moment: Moment) -> Iterator[str]:
-    """A receiver that an accepted update adds, or its successor, has the document or will."""
+    """Check that each receiver added by an update, or its successor, gets the document."""
     records = moment.after[NATION]
     for package in moment.newly_judged() if moment.is_clock_right else ():
         envelope = moment.envelope(package)
@@ -239,12 +239,12 @@ def an_update_reaches_whom_it_adds(moment: Moment) -> Iterator[str]:
             and document.document_id == target
             and document.received_at < package.received_at
         }
-        versions = documents | {  # it gets the latest one
+        versions = documents | {  # the receiver gets the latest version
             request.package_id
             for request in records.requests
             if request.kind is Kind.UPDATE and request.target_package_id in documents
         }
-        stopped = {  # by a package that was sent after the update and judged in the same batch
+        stopped = {  # by a package sent after the update and validated in the same batch
             request.delivery_id
             for request in records.requests
             if records.packages[request.package_id].received_at > package.received_at

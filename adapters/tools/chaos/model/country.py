@@ -1,4 +1,4 @@
-"""The test data of the model: two linked axes with their offices, systems and certificates."""
+"""Build the model's two linked axis instances with offices, systems and certificates."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ HOME: Final = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Axis:
-    """One of the two axes."""
+    """One of the two simulated axis instances in the model."""
 
     name: str
     database: Database
@@ -94,14 +94,17 @@ class Axis:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Country:
-    """Both axes, and the signers of the offices."""
+    """The two simulated axis instances and the signers of their offices."""
 
     axes: Mapping[str, Axis]
     signers: Mapping[str, Signer]
 
 
 def build_axes(home: Path, injector: FaultInjector) -> Country:
-    """Create both axes. Bodies and certificates go to ``home``, which the caller removes."""
+    """Create both simulated axis instances.
+
+    Bodies and certificates are written to ``home``, which the caller removes.
+    """
     authority = home / "certs"
     init_authority(authority, now=_FOUNDED, name="Model")
     write_crls(authority, now=_FOUNDED, days=3650)

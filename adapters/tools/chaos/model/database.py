@@ -1,4 +1,4 @@
-"""An in-memory database that can be rolled back to earlier marks, even past commits.
+"""An in-memory database that can be rolled back to a savepoint, even past commits.
 
 The product begins and commits transactions as usual. Here each is a savepoint within one
 transaction that never ends, so that undoing committed changes takes microseconds.
@@ -17,7 +17,7 @@ from axis.store.tables import METADATA
 
 
 class _Connection(sqlite3.Connection):
-    """The only connection, which SQLAlchemy reuses for everything in one thread."""
+    """The single SQLite connection of the model, which SQLAlchemy reuses in one thread."""
 
     injector: FaultInjector
     is_busy = False
@@ -43,14 +43,17 @@ class _Connection(sqlite3.Connection):
             self.execute("release work")
 
     def close(self) -> None:
-        """Do nothing: the connection must stay open when SQLAlchemy closes it after a crash."""
+        """Do nothing, so the connection stays open when SQLAlchemy closes it after a crash."""
 
 
 class Database:
-    """A database with the tables of this version."""
+    """An in-memory database with the current schema, whose commits can be undone."""
 
     def __init__(self, injector: FaultInjector) -> None:
-        """Create the tables; ``injector`` can inject faults when a transaction begins and ends."""
+        """Create the tables.
+
+        ``injector`` can inject faults when a transaction begins and ends.
+        """
         self._connection = sqlite3.connect(":memory:", isolation_level=None, factory=_Connection)
         self._connection.injector = injector
         self._connection.execute("pragma foreign_keys=on")
@@ -73,17 +76,17 @@ class Database:
         self._connection.rollback()
 
     def mark(self) -> None:
-        """Set a mark; marks are undone in reverse order."""
+        """Create a savepoint, to be undone in last-in, first-out order."""
         self._connection.execute("savepoint mark")
 
     def undo(self) -> None:
-        """Undo everything since the last mark, and remove the mark."""
+        """Roll back to the latest savepoint and release it."""
         self._connection.execute("rollback to mark")
         self._connection.execute("release mark")
 
     @property
     def changes(self) -> int:
-        """The number of rows ever written; it grows with every change."""
+        """The total number of rows ever written, which grows with every change."""
         return self._connection.total_changes
 
     def close(self) -> None:

@@ -11,7 +11,7 @@ from adapters.tools.chaos.model.world import World
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Refused:
-    """A request of a system that the axis refused."""
+    """A request of a system that the simulated axis refused."""
 
     axis: str
     delivery_id: UUID
@@ -21,7 +21,7 @@ class Refused:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Effects:
-    """Effects of an event that cannot be read from the database."""
+    """The effects of a model event that cannot be read from the database."""
 
     judged: tuple[UUID, ...] = ()  #: packages that the relay of the ministry's axis processed
     sent_again: UUID | None = None  #: the package that its sender submitted once more
@@ -35,7 +35,7 @@ class Effects:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Event:
-    """Something that can happen in the model."""
+    """An event that can happen in the model, with its precondition and action."""
 
     name: str
     do: Callable[[World], Effects]

@@ -1,4 +1,4 @@
-"""All events of the model, by the name that reports use."""
+"""Define all events of the model under the names that reports use."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ AHEAD: Final = timedelta(days=365)
 
 
 def send(name: str) -> Event:
-    """Submit a package, which the relay judges at once."""
+    """Return an event that submits a package, which the relay validates at once."""
 
     def do(world: World) -> Effects:
         world.submit(world.packages[name])
@@ -65,7 +65,7 @@ def send(name: str) -> Event:
 
 
 def send_again(name: str) -> Event:
-    """Submit the same bytes again."""
+    """Return an event that resubmits an identical package."""
 
     def do(world: World) -> Effects:
         world.submit(world.packages[name])
@@ -79,7 +79,7 @@ def send_again(name: str) -> Event:
 
 
 def hand_over(name: str) -> Event:
-    """Submit a package, which stays in the intake queue."""
+    """Return an event that submits a package and leaves it in the intake queue."""
 
     def do(world: World) -> Effects:
         world.submit(world.packages[name])
@@ -117,7 +117,7 @@ def _mine(world: World, axis: str, system: str, states: Iterable[State]) -> list
 
 
 def fetch(system: str, axis: str = NATION) -> Event:
-    """Let a system fetch all waiting deliveries that it does not have yet."""
+    """Return an event in which a system fetches the pending deliveries that it lacks."""
 
     def missing(world: World) -> list[Delivery]:
         states = (State.ROUTED, State.OFFERED, State.FETCHED)
@@ -147,7 +147,7 @@ def fetch(system: str, axis: str = NATION) -> Event:
 
 
 def confirm(system: str, axis: str = NATION) -> Event:
-    """Let a system confirm all deliveries that it has fetched and not confirmed, however late."""
+    """Return an event in which a system confirms its fetched deliveries, however late."""
 
     def unconfirmed(world: World) -> list[UUID]:
         records = world.records(axis)
@@ -174,7 +174,7 @@ def confirm(system: str, axis: str = NATION) -> Event:
 
 
 def refuse(system: str, axis: str = NATION) -> Event:
-    """Let a system refuse all waiting deliveries."""
+    """Return an event in which a system refuses all its pending deliveries."""
     states = (State.ROUTED, State.OFFERED, State.FETCHED)
 
     def do(world: World) -> Effects:
@@ -204,7 +204,7 @@ def _refused(axis: str, delivery_id: UUID, step: str, error: AxisError) -> list[
 
 
 def operate(act: str, system: str, to: str | None = None) -> Event:
-    """Let an operator act on the undelivered deliveries of a system."""
+    """Return an event that applies an operator action to a system's open deliveries."""
     states = frozenset({State.PARKED}) if act == "release" else UNDELIVERED - {State.HELD}
 
     def do(world: World) -> Effects:
@@ -271,7 +271,7 @@ def _leave(world: World, axis: Axis) -> None:
 
 
 def after(days: int) -> Event:
-    """Let days pass, then let the scheduler do what is due."""
+    """Return an event that advances time by some days and runs the scheduler."""
 
     def do(world: World) -> Effects:
         world.pass_time(timedelta(days=days))
@@ -303,13 +303,13 @@ def _tell(world: World) -> Effects:
 
 
 def push(*, answers: bool) -> Event:
-    """Let the courier push notices to endpoints that accept them, or fail."""
+    """Return an event that sends webhook notifications, which succeed or fail."""
 
     def do(world: World) -> Effects:
         world.pass_time(timedelta(hours=2))
         world.tell()
-        told = world.told_endpoint()
-        product.note_told(world.home, TOWN_SYSTEM, told, now=world.now)
+        notified = world.told_endpoint()
+        product.note_told(world.home, TOWN_SYSTEM, notified, now=world.now)
         product.push(world.home, world.run, answers=answers, now=world.now)
         return Effects(pushed=answers)
 

@@ -1,4 +1,4 @@
-"""Injects faults at a chosen step of the product's code, reproducibly."""
+"""Inject faults reproducibly at a chosen step of the production code."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from typing import Final
 
 
 class ProcessDied(BaseException):
-    """The simulated process was killed; what it had not committed or acknowledged is undone."""
+    """A simulated process crash, which undoes uncommitted and unacknowledged work."""
 
 
 class Point(StrEnum):
-    """A step of the product at which a fault can happen."""
+    """A step of the production code at which a fault can be injected."""
 
     BEGIN = "begin"  #: a transaction begins
     COMMIT = "commit"  #: a transaction is about to be committed
-    COMMITTED = "committed"  #: a transaction is committed, the client has no answer yet
+    COMMITTED = "committed"  #: a transaction is committed, but the client has no response yet
     PUBLISH = "publish"  #: notices are about to be published
     PUBLISHED = "published"  #: RabbitMQ has the notices, the publisher has no confirm yet
     ACKNOWLEDGE = "acknowledge"
@@ -27,7 +27,7 @@ class Point(StrEnum):
 
 
 class Fault(StrEnum):
-    """A kind of fault; the values appear in reports."""
+    """A kind of injected fault, whose value is its description in reports."""
 
     DIES = "the process dies"
     AWAY = "the database is away"
@@ -54,7 +54,7 @@ _POINTS_OF: Final = {
 
 @dataclass(frozen=True, slots=True)
 class InjectedFault:
-    """A fault that is planned for one of the steps at which it can happen."""
+    """A fault that is scheduled for the n-th step at which it can happen."""
 
     fault: Fault
     at: int  #: number of the step, from 1
@@ -64,7 +64,7 @@ class InjectedFault:
 
 
 class FaultInjector:
-    """Counts the steps of an event and injects the planned fault once."""
+    """An injector that counts the steps of an event and triggers the planned fault once."""
 
     def __init__(self) -> None:
         """Start without a planned fault."""
@@ -83,7 +83,7 @@ class FaultInjector:
 
     @contextmanager
     def paused(self) -> Iterator[None]:
-        """Inject nothing within the block, in which the model reads the database itself."""
+        """Suspend fault injection within the block, so the model can read the database."""
         planned, self._planned = self._planned, None
         try:
             yield
@@ -91,7 +91,7 @@ class FaultInjector:
             self._planned = planned
 
     def hit(self, point: Point) -> bool:
-        """Count a step; return whether the fault happens here.
+        """Count a step and return whether the planned fault happens at it.
 
         Raises:
             ProcessDied: the fault is that the process is killed at this step.
@@ -108,10 +108,10 @@ class FaultInjector:
         return True
 
     def at_database(self, point: Point) -> None:
-        """Count a step of the database, and raise if the fault happens here.
+        """Count a database step, and raise an error if the planned fault happens at it.
 
         Raises:
-            sqlite3.OperationalError: what the driver raises if the server is gone.
+            sqlite3.OperationalError: the fault is a lost connection, as the driver reports it.
             ProcessDied: the fault is that the process is killed at this step.
         """
         if self.hit(point):

@@ -1,6 +1,7 @@
-"""Invariants of an axis, as functions over the records before and after one event.
+"""Check the invariants of the axis against the records before and after one event.
 
-Each function yields a description of every violation. Reports use its name with spaces.
+Each function yields a description of every violation. Reports show the name of the function, with
+spaces instead of underscores.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ Promise = Callable[[Moment], Iterator[str]]
 
 
 def everyone_is_accounted_for(moment: Moment) -> Iterator[str]:
-    """Each addressee of an accepted document has a delivery; if that failed, it has a reason."""
+    """Check that each addressee has a delivery, and that each failed delivery has a reason."""
     for axis, records in moment.after.items():
         for package in records.packages.values():
             envelope = moment.envelope(package)
@@ -61,7 +62,10 @@ def everyone_is_accounted_for(moment: Moment) -> Iterator[str]:
 
 
 def nobody_gets_it_twice(moment: Moment) -> Iterator[str]:
-    """What an office confirmed and kept stays confirmed; each address has one delivery."""
+    """Check that confirmed deliveries stay confirmed and each address has one delivery.
+
+    A delivery that the office has returned may be reopened.
+    """
     due_again = moment.due_again()
     for axis, before, after in moment.moved():
         if before.state is State.CONFIRMED and (axis, before.id) not in due_again:
@@ -78,7 +82,7 @@ def nobody_gets_it_twice(moment: Moment) -> Iterator[str]:
 
 
 def nothing_ends_on_weak_evidence(moment: Moment) -> Iterator[str]:
-    """A delivery ends only for its proper reason.
+    """Check that a delivery ends only for a valid reason.
 
     It expires after its full lifetime, is refused by its receiver's system, recalled by a request,
     and redirected or given up by an operator.
@@ -106,7 +110,7 @@ def nothing_ends_on_weak_evidence(moment: Moment) -> Iterator[str]:
 
 
 def _has_ended_there(moment: Moment, axis: str, delivery: Delivery) -> bool:
-    """Return whether a delivery to the other axis has ended there, or is too large for it."""
+    """Return whether a delivery to the peer axis has ended there or is too large for it."""
     if delivery.system_id is None or delivery.system_id not in moment.after:
         return False
     package = moment.after[axis].packages[delivery.package_id]
@@ -122,7 +126,7 @@ def _has_ended_there(moment: Moment, axis: str, delivery: Delivery) -> bool:
 
 
 def a_second_sending_is_not_in_vain(moment: Moment) -> Iterator[str]:
-    """After the same bytes were accepted again, a delivery waits for each office without them."""
+    """Check that resubmitting a package reopens the deliveries that did not arrive."""
     for package in moment.judged() if moment.is_clock_right else ():
         if package.id != moment.effects.sent_again or not package.accepted:
             continue
@@ -133,7 +137,7 @@ def a_second_sending_is_not_in_vain(moment: Moment) -> Iterator[str]:
 
 
 def who_fetched_may_confirm(moment: Moment) -> Iterator[str]:
-    """A system can fetch what it is offered, and confirm what it has fetched at any time."""
+    """Check that a system can fetch offered deliveries and always confirm fetched ones."""
     for refused in moment.effects.refused:
         if refused.step == "confirm":
             delivery = moment.after[refused.axis].deliveries[refused.delivery_id]
@@ -145,7 +149,7 @@ def who_fetched_may_confirm(moment: Moment) -> Iterator[str]:
 
 
 def what_is_offered_is_there(moment: Moment) -> Iterator[str]:
-    """The bytes of deliveries that can still be fetched have not been purged."""
+    """Check that no body is purged while its delivery can still be fetched."""
     for records in moment.after.values():
         for delivery in records.deliveries.values():
             if delivery.state in WAITS and delivery.package_id in records.purged:
@@ -153,7 +157,7 @@ def what_is_offered_is_there(moment: Moment) -> Iterator[str]:
 
 
 def it_waits_where_the_office_looks(moment: Moment) -> Iterator[str]:
-    """An unfetched delivery is assigned to the system that serves its office now."""
+    """Check that an unfetched delivery is assigned to its office's current system."""
     before, after = moment.before[NATION], moment.after[NATION]
     for delivery in after.deliveries.values():
         is_new = delivery.id not in before.deliveries and moment.is_clock_right
@@ -180,7 +184,7 @@ def it_waits_where_the_office_looks(moment: Moment) -> Iterator[str]:
 
 
 def who_is_served_is_told(moment: Moment) -> Iterator[str]:
-    """A working webhook endpoint has been notified of every delivery that waits for it."""
+    """Check that a working webhook endpoint is notified of every pending delivery."""
     records = moment.after[NATION]
     for delivery in records.deliveries.values() if moment.is_clock_right else ():
         waits = delivery.system_id == TOWN_SYSTEM and delivery.state in {
@@ -196,7 +200,7 @@ def who_is_served_is_told(moment: Moment) -> Iterator[str]:
 
 
 def a_release_begins_anew(moment: Moment) -> Iterator[str]:
-    """A released delivery is listed under the day of its release."""
+    """Check that a released delivery is listed under the day of its release."""
     for _, before, after in moment.moved():
         is_released = before.state is State.HELD and after.state in {State.ROUTED, State.OFFERED}
         if is_released and moment.now - after.routed_at > timedelta(days=1):
@@ -204,7 +208,7 @@ def a_release_begins_anew(moment: Moment) -> Iterator[str]:
 
 
 def both_axes_agree(moment: Moment) -> Iterator[str]:
-    """After the link ran, the other axis has its documents, and their states have come back."""
+    """Check that both peers agree on documents and delivery states after a link round."""
     if not moment.effects.link_worked or not moment.is_clock_right:
         return
     here, there = moment.after[NATION], moment.after[PROVINCE]
@@ -227,7 +231,7 @@ def both_axes_agree(moment: Moment) -> Iterator[str]:
 
 
 def _follows_what_expired(moment: Moment, delivery: Delivery) -> bool:
-    """Return whether a change goes to an office only because of a document that it never got."""
+    """Return whether a change concerns only deliveries that expired without being fetched."""
     records = moment.after[NATION]
     if delivery.address in moment.envelope(records.packages[delivery.package_id]).addresses:
         return False

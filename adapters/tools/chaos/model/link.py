@@ -1,4 +1,4 @@
-"""Simulates the HTTP client of a peer link; answers come from the other axis in the model."""
+"""Simulate the HTTP client of a peer link, using the other axis in the model."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ Take = Callable[[bytes, str | None], UUID]
 
 
 class OtherAxis:
-    """Replaces the HTTP client of the link."""
+    """A fake HTTP client that connects a peer link to the other simulated axis."""
 
     def __init__(
         self,
@@ -58,14 +58,14 @@ class OtherAxis:
         return None
 
     async def me(self) -> None:
-        """Do nothing: the other axis is reachable."""
+        """Do nothing, because the simulated peer is always reachable."""
 
     async def verdict(self, package_id: UUID) -> Any:
         """Return the verdict on a package."""
         return await self.run(flows.verdict(package_id, None))
 
     async def run(self, flow: Any) -> Any:
-        """Answer all requests of a flow and return its result."""
+        """Respond to all HTTP requests of a client flow and return its result."""
         request = exchange.step(flow)
         while not isinstance(request, exchange.Done):
             if request.source is not None:

@@ -1,4 +1,4 @@
-"""An event loop with simulated time: sleeping takes no time, and threads run inline."""
+"""An event loop with simulated time, in which sleeps are instant and threads run inline."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from typing import Any
 
 
 class _Selector(selectors.DefaultSelector):
-    """Adds up how long the loop would have slept, without sleeping."""
+    """A selector that adds up the time the loop would have slept, without sleeping."""
 
     slept_s: float = 0.0
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
-        """Return what is ready now."""
+        """Return the I/O events that are ready now, without blocking."""
         if timeout is None:
             raise RuntimeError("the loop waits for what never comes")
         self.slept_s += max(timeout, 0.0)
@@ -22,7 +22,7 @@ class _Selector(selectors.DefaultSelector):
 
 
 class SimulatedLoop(asyncio.SelectorEventLoop):
-    """Runs coroutines in one thread and in a deterministic order."""
+    """An event loop that runs coroutines in one thread and in a deterministic order."""
 
     def __init__(self) -> None:
         """Start at time zero."""

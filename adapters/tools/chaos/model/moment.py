@@ -26,7 +26,7 @@ UNFINISHED: Final = WAITS | {State.FETCHED}
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Moment:
-    """The records of both axes before and after one event, and its context."""
+    """The records of both simulated axis instances before and after one event."""
 
     before: Mapping[str, Records]
     after: Mapping[str, Records]
@@ -37,7 +37,7 @@ class Moment:
     divided: frozenset[str]  #: offices that were split
     offices: Mapping[str, str]  #: office id → code
     available: Mapping[UUID, datetime]  #: delivery → since when it could be fetched
-    directory: Directory  #: of the ministry's axis
+    directory: Directory  #: directory of the ministry's axis
     package_bytes: int  #: size of the largest package that the other axis accepts
     is_clock_right: bool  #: the clocks were never wrong, so recorded times can be compared
 
@@ -50,7 +50,7 @@ class Moment:
         return self.packages[package.digest].name
 
     def holder(self, delivery: Delivery) -> str:
-        """Return the code of the office that a delivery is for, or of its successor."""
+        """Return the code of a delivery's receiving office, or of that office's successor."""
         code = self.offices[delivery.office_id]
         return self.successors.get(code, code)
 
@@ -73,10 +73,10 @@ class Moment:
                     yield axis, before[key], delivery
 
     def due_again(self) -> set[tuple[str, UUID]]:
-        """Return axis and id of the reopened deliveries that an office has to fetch once more.
+        """Return the axis and id of each reopened delivery that must be fetched again.
 
-        These are documents that it had given back, recalls that ask for them a second time, and
-        what had expired at one system and now goes to another.
+        These are documents that the office had returned, recalls that request them a second time,
+        and deliveries that expired at one system and now go to another.
         """
         return {
             (axis, before.id)

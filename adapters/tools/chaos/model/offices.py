@@ -1,4 +1,4 @@
-"""Changes which system receives the documents of an office: reorganisations, systems, groups."""
+"""Change the model's directory through reorganisations, system assignments and groups."""
 
 from __future__ import annotations
 
@@ -25,7 +25,10 @@ def merge(axis: Axis, old: str, new: str, *, now: datetime) -> None:
 def divide(
     axis: Axis, old: str, new: Sequence[str], *, document_types: Mapping[str, str], now: datetime
 ) -> None:
-    """Split an office: documents go by ``document_types``, all others to the first new office."""
+    """Split an office into several successors, effective now.
+
+    Documents are routed by ``document_types``, and all others go to the first new office.
+    """
     facts = {"default": new[0], "document_types": document_types}
     _reorganise(axis, SuccessionKind.SPLIT, old, new, now=now, **facts)
 
@@ -51,7 +54,7 @@ def _reorganise(
 
 
 def assign(axis: Axis, system_id: str, code: str, *, now: datetime) -> None:
-    """Let a system act for an office from now on; an unknown system is added."""
+    """Assign an office to a system from now on, adding the system if it is unknown."""
     change_directory(
         axis.engine,
         lambda directory: plan_add(
@@ -87,7 +90,7 @@ def set_members(axis: Axis, group: str, members: Sequence[str], *, now: datetime
 def office_for(
     directory: Directory, address: str, envelope: Envelope, *, now: datetime
 ) -> str | None:
-    """Return the id of the office that receives such a package for an address now, or None."""
+    """Return the id of the office that now receives a package for an address, or None."""
     document_type = getattr(getattr(envelope, "document_type", None), "type_name", None)
     receiver = directory.resolve(address, now, document_type=document_type)
     return None if isinstance(receiver, Held) else receiver.office_id
@@ -96,7 +99,7 @@ def office_for(
 def system_for(
     directory: Directory, address: str, envelope: Envelope, *, now: datetime
 ) -> str | None:
-    """Return the system that receives such a package for an address now, or None."""
+    """Return the system that now receives a package for an address, or None."""
     office_id = office_for(directory, address, envelope, now=now)
     system = directory.system_of(office_id, now) if office_id is not None else None
     return system.system_id if system is not None and system.connected else None

@@ -31,9 +31,9 @@ Envelope = DocumentEnvelope | StatusEnvelope
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SignedPackage:
-    """A signed package."""
+    """A signed package of the model, with its name, sender system and envelope."""
 
-    name: str  #: in reports
+    name: str  #: name used in reports
     axis: str  #: the axis of its sender
     system: str  #: the system that submits it
     envelope: Envelope
@@ -143,10 +143,13 @@ ENVELOPES: Final = _envelopes()
 
 
 class SignedPackages:
-    """The packages by name; each is signed when it is first used."""
+    """The model's packages by name, each signed when it is first used."""
 
     def __init__(self, country: Country) -> None:
-        """Sign with the keys of ``country``, and store the bytes on both axes."""
+        """Create a cache that signs with the keys of ``country``.
+
+        Each package is stored in the body stores of both axis instances.
+        """
         self._country = country
         self._made: dict[str, SignedPackage] = {}
         self.by_digest: dict[bytes, SignedPackage] = {}

@@ -1,4 +1,4 @@
-"""Tries every order in which the events of a scene can happen (depth-first search)."""
+"""Explore every order of a scenario's events by depth-first search."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from adapters.tools.chaos.model.world import World
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Scene:
-    """A set of events that are tried in every order; each happens at most once."""
+    """A set of events that are tried in every order, each at most once."""
 
     name: str
     events: tuple[str, ...]
@@ -22,7 +22,7 @@ class Scene:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Finding:
-    """A history of events that breaks an invariant."""
+    """A sequence of events that violates an invariant."""
 
     broken: Broken
     history: tuple[str, ...]
@@ -30,7 +30,7 @@ class Finding:
 
 @dataclass(slots=True)
 class Walked:
-    """The results of a search."""
+    """The counters and invariant violations of an exhaustive search."""
 
     is_over: Callable[[Walked], bool]
     events: int = 0  #: events that happened
@@ -39,7 +39,7 @@ class Walked:
     findings: dict[tuple[str, str], Finding] = field(default_factory=dict)
 
     def add(self, broken: Sequence[Broken], history: Sequence[str]) -> None:
-        """Keep the shortest history of each distinct finding."""
+        """Record invariant violations, keeping the shortest event sequence for each."""
         for failure in broken:
             key = failure.promise, failure.what
             known = self.findings.get(key)
@@ -48,28 +48,29 @@ class Walked:
 
 
 def walk(
-    world: World, scene: Scene, *, is_over: Callable[[Walked], bool] = lambda _walked: False
+    world: World, scenario: Scene, *, is_over: Callable[[Walked], bool] = lambda _walked: False
 ) -> Walked:
-    """Try all orders of a scene; states that were reached before are not continued again.
+    """Try every order of a scenario's events, skipping states that were already visited.
 
     The search stops early when ``is_over`` returns True.
     """
-    walked = Walked(is_over=is_over)
+    result = Walked(is_over=is_over)
     world.mark()
     try:
-        history = list(scene.start)
-        for name in scene.start:
-            walked.add(happen(world, EVENTS[name]), history)
-        _go_on(world, frozenset(scene.events), history, set(), walked)
+        history = list(scenario.start)
+        for name in scenario.start:
+            result.add(happen(world, EVENTS[name]), history)
+        _go_on(world, frozenset(scenario.events), history, set(), result)
     finally:
         world.undo()
-    return walked
+    return result
 
 
 def replay(world: World, history: Sequence[str]) -> Sequence[Broken]:
-    """Repeat a history and let all deliveries end; return the first broken invariants.
+    """Replay a sequence of events to completion and return the first violations.
 
-    Events that are not possible are skipped.
+    Events that are not possible are skipped. At the end, time passes until all deliveries have
+    ended.
     """
     world.mark()
     try:
@@ -84,40 +85,40 @@ def replay(world: World, history: Sequence[str]) -> Sequence[Broken]:
 
 
 def shortest(world: World, finding: Finding) -> Finding:
-    """Return a finding with only those events that are needed to reproduce it."""
-    promise = finding.broken.promise
+    """Reduce a counterexample to the events that are needed to reproduce it."""
+    invariant = finding.broken.promise
 
     def breaks(history: Sequence[str]) -> bool:
-        return any(failure.promise == promise for failure in replay(world, history))
+        return any(failure.promise == invariant for failure in replay(world, history))
 
     history = tuple(shorten(finding.history, breaks))
     broken = next(
-        (failure for failure in replay(world, history) if failure.promise == promise), None
+        (failure for failure in replay(world, history) if failure.promise == invariant), None
     )
     return Finding(broken=broken or finding.broken, history=history)
 
 
 def _go_on(
-    world: World, left: frozenset[str], history: list[str], seen: set[object], walked: Walked
+    world: World, left: frozenset[str], history: list[str], seen: set[object], result: Walked
 ) -> None:
     key = hash((left, world.state()))
-    if key in seen or walked.is_over(walked):
+    if key in seen or result.is_over(result):
         return
     seen.add(key)
-    walked.situations += 1
+    result.situations += 1
     possible = [name for name in sorted(left) if EVENTS[name].is_possible(world)]
     for name in possible:
         world.mark()
         history.append(name)
         broken = happen(world, EVENTS[name])
-        walked.events += 1
-        walked.add(broken, history)
+        result.events += 1
+        result.add(broken, history)
         if not broken:
-            _go_on(world, left - {name}, history, seen, walked)
+            _go_on(world, left - {name}, history, seen, result)
         history.pop()
         world.undo()
     if not possible:
-        walked.histories += 1
+        result.histories += 1
         world.mark()
-        walked.add(end(world), history)
+        result.add(end(world), history)
         world.undo()

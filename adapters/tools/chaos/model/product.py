@@ -1,4 +1,4 @@
-"""All calls from the model into the product's code."""
+"""Wrap all calls from the model into the production code."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ _EXAMINERS: Final = Examiners(processes=0, limits=Limits(), second_opinion=False
 
 
 def examine(body: bytes) -> Inspection | Refusal:
-    """Validate a package; return its content or the refusal."""
+    """Inspect a package and return the inspection result or the refusal."""
     (inspection,) = _EXAMINERS.examine([body])
     return inspection
 
@@ -75,11 +75,11 @@ def relay(
     *,
     now: datetime,
 ) -> Committed:
-    """Judge and record one batch as :mod:`axis.workers.relay.pipeline` does."""
-    judged = [judge(notice, examined, reference, now=now) for notice, examined in batch]
+    """Validate and record one batch as :mod:`axis.workers.relay.pipeline` does."""
+    validated = [judge(notice, examined, reference, now=now) for notice, examined in batch]
     return commit(
         axis.engine,
-        judged,
+        validated,
         redelivered=(),
         sealer=axis.sealer,
         clock=lambda: now,
@@ -88,17 +88,17 @@ def relay(
 
 
 def offered(axis: Axis, committed: Committed, *, now: datetime) -> None:
-    """Record that the receivers' queues have the notices."""
+    """Mark the deliveries whose notices are in the receivers' queues as offered."""
     with transaction(axis.engine) as connection:
         queued = queued_systems(connection)
-        told = [notice.delivery_id for system, notice in committed.deliveries if system in queued]
-        mark_offered(connection, told, at=now)
+        notified = [notice.delivery_id for system, notice in committed.deliveries if system in queued]
+        mark_offered(connection, notified, at=now)
 
 
 def hand_in(
     axis: Axis, broker: Broker, body: bytes, system_id: str, run: Run[Any], *, now: datetime
 ) -> None:
-    """Submit a package as an API does: store the bytes, then publish an intake notice."""
+    """Submit a package as an API does, by storing it and publishing an intake notice."""
 
     async def pieces() -> AsyncIterator[bytes]:
         yield body
@@ -126,17 +126,17 @@ def work_off(
     known: Container[UUID],
     now: datetime,
 ) -> list[UUID]:
-    """Let a relay process the intake queues; return the ids of the packages that it judged.
+    """Run the relay on the intake queues and return the ids of the validated packages.
 
-    A redelivered notice of a package that already has a verdict is left out: after a crash it is
-    not a second submission.
+    A redelivered notice of a package that already has a verdict is left out, because a redelivery
+    after a crash is not a second submission.
     """
 
     async def have_queues(_systems: frozenset[str]) -> None:
         return None
 
     queues: Any = broker
-    judged: list[UUID] = []
+    validated: list[UUID] = []
     checker = SignatureChecker(
         engine=axis.engine,
         settings=Settings(),
@@ -164,7 +164,7 @@ def work_off(
 
         async def work(pipeline: Pipeline = pipeline, batch: list[Taken] = batch) -> None:
             examined = await pipeline.examine(batch)
-            judged.extend(
+            validated.extend(
                 package.notice.package_id
                 for taken, package in examined.judged
                 if not taken.redelivered or package.notice.package_id not in known
@@ -173,11 +173,11 @@ def work_off(
             await pipeline.flush()
 
         run(work())
-    return judged
+    return validated
 
 
 def notices_for(broker: Broker, system_id: str) -> list[tuple[Taken, UUID]]:
-    """Take the notices from a system's queues; return each with its delivery id."""
+    """Consume the notices in a system's queues and return each with its delivery id."""
     notices = []
     for lane in Lane:
         queue = system_queue(system_id, lane)
@@ -192,7 +192,7 @@ def notices_for(broker: Broker, system_id: str) -> list[tuple[Taken, UUID]]:
 
 
 def fetch(axis: Axis, delivery_id: UUID, system_id: str, now: datetime) -> bytes:
-    """Let a system fetch a delivery; return the bytes."""
+    """Fetch a delivery on behalf of a system and return its body."""
     _, body = take.fetch(
         axis.engine,
         axis.bodies,
@@ -205,12 +205,12 @@ def fetch(axis: Axis, delivery_id: UUID, system_id: str, now: datetime) -> bytes
 
 
 def confirm(axis: Axis, delivery_id: UUID, system_id: str, now: datetime) -> None:
-    """Let a system confirm a delivery."""
+    """Confirm a delivery on behalf of a system."""
     take.confirm(axis.engine, axis.sealer, delivery_id=delivery_id, system_id=system_id, now=now)
 
 
 def refuse(axis: Axis, delivery_id: UUID, system_id: str, now: datetime) -> None:
-    """Let a system refuse a delivery."""
+    """Refuse a delivery on behalf of a system."""
     take.refuse(
         axis.engine,
         axis.sealer,
@@ -227,7 +227,7 @@ def refuse(axis: Axis, delivery_id: UUID, system_id: str, now: datetime) -> None
 def order(
     axis: Axis, act: str, deliveries: Sequence[UUID], *, now: datetime, to: str | None = None
 ) -> list[str]:
-    """Let an operator act on deliveries; return the codes of the refusals."""
+    """Apply an operator action to deliveries and return the codes of any refusals."""
     done = perform(
         axis.engine,
         axis.sealer,
@@ -241,15 +241,15 @@ def order(
 
 
 def forget_bodies(axis: Axis, *, days: int, now: datetime) -> None:
-    """Purge documents that ended ``days`` ago.
+    """Purge the documents that ended ``days`` days ago.
 
-    Only the records change: with ``wall`` at 0 the files count as new and are kept.
+    Only the records change. With ``wall`` at 0, the files count as new and are kept.
     """
     kept = classes(RetentionSettings(documents_days=days), {"document": "documents"})
     purge(axis.engine, axis.bodies, axis.sealer, kept, now=now, wall=lambda: 0.0)
 
 
-# --- the scheduler and the courier ---
+# --- the scheduler and the webhook sender ---
 
 
 def schedule(axis: Axis, known: Directory, *, now: datetime) -> None:
@@ -273,7 +273,7 @@ def note_scheduler(axis: Axis, *, now: datetime) -> None:
 
 
 def tell_queues(axis: Axis, broker: Broker, run: Run[int], *, now: datetime) -> None:
-    """Let the scheduler repeat notices that were never queued or never answered."""
+    """Run the scheduler's notifier to republish unqueued or unanswered notices."""
     queues: Any = broker
     notifier = Notifier(
         engine=axis.engine,
@@ -290,19 +290,19 @@ def tell_queues(axis: Axis, broker: Broker, run: Run[int], *, now: datetime) -> 
 
 
 class _Courier(Courier):
-    """A courier whose endpoints are in memory: no request leaves the process."""
+    """A webhook sender with in-memory endpoints, so that no request leaves the process."""
 
     answers: bool = True
 
     async def push(self, *args: Any, **_words: Any) -> int:
-        """Return the status code of the endpoint."""
+        """Return the HTTP status code of the simulated endpoint."""
         if not self.answers:
             raise AxisError("webhook.failed", url=args[0].url, reason="HTTP 503")
         return 200
 
 
 def push(axis: Axis, run: Run[None], *, answers: bool, now: datetime) -> None:
-    """Let the courier push the due notices to endpoints that accept them, or fail."""
+    """Send the due webhook notifications to endpoints that either accept them or fail."""
     settings = axis.settings
 
     async def rounds() -> None:
@@ -327,7 +327,7 @@ def note_told(axis: Axis, system_id: str, deliveries: Sequence[UUID], *, now: da
 
 
 def link_round(axis: Axis, client: object, run: Run[int], *, now: datetime) -> None:
-    """Run one round of the link to the other axis; ``client`` replaces its HTTP client."""
+    """Run one round of the peer link, with ``client`` in place of its HTTP client."""
     links: Any = Links(axis.engine, axis.settings, axis.sealer, clock=lambda: now)
     links.client = lambda _peer: client
     with transaction(axis.engine) as connection:
@@ -339,7 +339,7 @@ def link_round(axis: Axis, client: object, run: Run[int], *, now: datetime) -> N
 
 
 def place_entries(axis: Axis, *, now: datetime) -> None:
-    """Let the notary sequence all entries; it has no key, so it signs no checkpoint."""
+    """Run the notary to sequence all ledger entries, without signing a checkpoint."""
     office = NotaryTerm(
         axis.engine, axis.settings, holder="model", now=lambda: now, elapsed=lambda: 0.0
     )

@@ -25,7 +25,7 @@ from axis.store.tables.webhooks import WEBHOOK_PUSH
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Records:
-    """The packages, deliveries and change requests of an axis."""
+    """A snapshot of the packages, deliveries and change requests in a database."""
 
     packages: Mapping[UUID, Package]
     deliveries: Mapping[UUID, Delivery]
@@ -43,7 +43,10 @@ class Records:
         ]
 
     def state(self) -> tuple[Any, ...]:
-        """Return what determines the further behaviour; times are rounded to days."""
+        """Return a comparable summary of the records, with times rounded to days.
+
+        The summary contains everything that determines the further behaviour.
+        """
         return (
             tuple(
                 (package.id, package.accepted, package.refusal and package.refusal.code)
@@ -81,7 +84,7 @@ def _day(at: datetime | None) -> int | None:
     return None if at is None else (at - BEGIN).days
 
 
-#: Built once: here building a statement takes longer than running it.
+#: Built once, because building a statement takes longer here than running it.
 _PACKAGES: Final = sa.select(PACKAGE)
 _DELIVERIES: Final = sa.select(DELIVERY)
 _REQUESTS: Final = sa.select(CHANGE_REQUEST)

@@ -1,4 +1,4 @@
-"""Runs the model: all scenes in every order, then random walks with faults until time is up."""
+"""Run the model checker on all scenarios, then on random walks until time runs out."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ from adapters.tools.chaos.model.walks import shortest as shortest_walk
 from adapters.tools.chaos.model.walks import walk_at_random
 from adapters.tools.chaos.model.world import World
 
-#: Maximum number of events of two combined scenes; each further one multiplies the time.
+#: Maximum number of events in two combined scenarios. Each extra event multiplies the time.
 MOST_EVENTS: Final = 9
 
-#: Time limit in seconds for two combined scenes.
+#: Time limit in seconds for two combined scenarios.
 PAIR_S: Final = 60
 
 Say = Callable[..., None]
@@ -29,7 +29,7 @@ Say = Callable[..., None]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Report:
-    """A broken invariant, and how to reproduce it."""
+    """An invariant violation, with the events that reproduce it."""
 
     promise: str
     what: str
@@ -43,7 +43,7 @@ class Report:
 
 @dataclass(slots=True)
 class Tried:
-    """The results of a run."""
+    """The counters and invariant violations of a model checker run."""
 
     events: int = 0
     situations: int = 0
@@ -56,45 +56,45 @@ def run(*, minutes: float, seed: int, length: int, say: Say) -> Tried:
     """Run the model until the time is up or an invariant is broken.
 
     Args:
-        minutes: duration; the scenes are always completed.
+        minutes: duration. The scenarios are always completed.
         seed: seed of the first random walk; further walks use the following numbers.
         length: number of events of a random walk.
         say: reports progress.
     """
     until = time.monotonic() + minutes * 60
-    tried = Tried()
+    result = Tried()
     with _without_logs(), World() as world, RunningWorld() as running:
-        # 1. All scenes, as in every test run.
+        # 1. All scenarios, as in every test run.
         say("every order of the events of {count} scenes", count=len(SCENES))
-        for scene in SCENES.values():
-            _walk(world, scene, tried, lambda _walked: False)
-        if tried.broken:
-            return tried
-        # 2. Random walks, alternating with combinations of two scenes.
+        for scenario in SCENES.values():
+            _walk(world, scenario, result, lambda _walked: False)
+        if result.broken:
+            return result
+        # 2. Random walks, alternating with combinations of two scenarios.
         say("random walks from seed {seed}", seed=seed)
         pairs = _pairs(seed)
         while time.monotonic() < until:
             for _ in range(20):
-                if _walk_at_random(running, seed, length, tried):
-                    return tried
+                if _walk_at_random(running, seed, length, result):
+                    return result
                 seed += 1
             share = min(until, time.monotonic() + PAIR_S)
-            if _walk(world, next(pairs), tried, partial(_is_later, share)):
-                return tried
-    return tried
+            if _walk(world, next(pairs), result, partial(_is_later, share)):
+                return result
+    return result
 
 
 def repeat(*, seed: int, length: int) -> Tried:
-    """Repeat one random walk."""
-    tried = Tried()
+    """Repeat the random walk with the given seed."""
+    result = Tried()
     with _without_logs(), RunningWorld() as world:
-        _walk_at_random(world, seed, length, tried)
-    return tried
+        _walk_at_random(world, seed, length, result)
+    return result
 
 
 @contextmanager
 def _without_logs() -> Iterator[None]:
-    """Disable logging: the model causes thousands of errors on purpose."""
+    """Disable logging, because the model causes thousands of errors on purpose."""
     before = logging.root.manager.disable
     logging.disable(logging.CRITICAL)
     try:
@@ -103,34 +103,34 @@ def _without_logs() -> Iterator[None]:
         logging.disable(before)
 
 
-def _walk(world: World, scene: Scene, tried: Tried, is_over: Callable[[Walked], bool]) -> bool:
-    walked = walk(world, scene, is_over=is_over)
-    tried.events += walked.events
-    tried.situations += walked.situations
+def _walk(world: World, scenario: Scene, result: Tried, is_over: Callable[[Walked], bool]) -> bool:
+    walked = walk(world, scenario, is_over=is_over)
+    result.events += walked.events
+    result.situations += walked.situations
     for finding in walked.findings.values():
         shortened = shortest(world, finding)
         report = Report(
             promise=shortened.broken.promise, what=shortened.broken.what, history=shortened.history
         )
-        if report not in tried.broken:
-            tried.broken.append(report)
-    return bool(tried.broken)
+        if report not in result.broken:
+            result.broken.append(report)
+    return bool(result.broken)
 
 
-def _walk_at_random(world: RunningWorld, seed: int, length: int, tried: Tried) -> bool:
+def _walk_at_random(world: RunningWorld, seed: int, length: int, result: Tried) -> bool:
     walked = walk_at_random(world, seed, length=length)
-    tried.walks += 1
-    tried.events += len(walked.steps)
-    tried.faults += walked.fault_count
+    result.walks += 1
+    result.events += len(walked.steps)
+    result.faults += walked.fault_count
     if walked.broken:
         broken = walked.broken[0]
         steps = shortest_walk(world, walked.steps, broken.promise)
-        tried.broken.append(
+        result.broken.append(
             Report(
                 promise=broken.promise, what=broken.what, history=tuple(map(str, steps)), seed=seed
             )
         )
-    return bool(tried.broken)
+    return bool(result.broken)
 
 
 def _is_later(until: float, _walked: Walked) -> bool:
@@ -138,10 +138,10 @@ def _is_later(until: float, _walked: Walked) -> bool:
 
 
 def _pairs(seed: int) -> Iterator[Scene]:
-    """Yield random combinations of two scenes, without end."""
-    chance = random.Random(seed)  # noqa: S311  must be repeatable
+    """Yield random combinations of two scenarios indefinitely."""
+    rng = random.Random(seed)  # noqa: S311  must be repeatable
     while True:
-        first_name, second_name = chance.sample(sorted(SCENES), 2)
+        first_name, second_name = rng.sample(sorted(SCENES), 2)
         first, second = SCENES[first_name], SCENES[second_name]
         start = dict.fromkeys((*first.start, *second.start))
         events = dict.fromkeys((*first.events, *second.events))

@@ -18,14 +18,14 @@ class RunningWorld(World):
     """A model in which packages go through intake queues and the relay's real pipeline."""
 
     def begin(self) -> None:
-        """Reset queues and process state; the caller undoes the database."""
+        """Reset the queues and process state, but not the database."""
         self.skew = timedelta(0)
         self._followers = {name: product.references_of(axis) for name, axis in self.axes.items()}
         for broker in self.brokers.values():
             broker.lose_everything()
 
     def submit(self, package: SignedPackage) -> None:
-        """Submit a package; if that fails, the sender retries later."""
+        """Submit a package, ignoring failures because the sender retries later."""
         if all(package.name != name for name, _ in self.situation.intake):
             self.change(intake=(*self.situation.intake, (package.name, self.now)))
         with suppress(AxisError):
@@ -39,12 +39,12 @@ class RunningWorld(World):
             )
 
     def relay(self) -> list[UUID]:
-        """Let both relays process their intake queues; return what the ministry's axis judged."""
-        judged: list[UUID] = []
+        """Run both relays and return the ids of the packages validated by the national axis."""
+        validated: list[UUID] = []
         for name, axis in self.axes.items():
             broker = self.brokers[name]
             try:
-                newly_judged = product.work_off(
+                newly_validated = product.work_off(
                     axis,
                     broker,
                     self._followers[name],
@@ -55,12 +55,12 @@ class RunningWorld(World):
             except AxisError as error:
                 if error.fault is not Fault.OUTAGE:
                     raise
-                newly_judged = []
+                newly_validated = []
             finally:
                 broker.give_back()
-            judged += newly_judged if name == NATION else []
+            validated += newly_validated if name == NATION else []
         self._forget_judged()
-        return [package_id for package_id in judged if package_id in self.records().packages]
+        return [package_id for package_id in validated if package_id in self.records().packages]
 
     def _forget_judged(self) -> None:
         waits = tuple(
@@ -71,11 +71,11 @@ class RunningWorld(World):
         self.change(intake=waits)
 
     def tell(self) -> None:
-        """Let the scheduler repeat notices that were never queued or never answered."""
+        """Run the scheduler's notifier to republish unqueued or unanswered notices."""
         product.tell_queues(self.home, self.brokers[NATION], self.run, now=self.now)
 
     def told_endpoint(self) -> list[UUID]:
-        """Take and acknowledge the courier's notices; return their delivery ids."""
+        """Consume the webhook sender's notices and return their delivery ids."""
         broker = self.brokers[NATION]
         notices = product.notices_for(broker, ENDPOINT)
         self.run(broker.acknowledge([taken for taken, _ in notices]))
@@ -87,7 +87,7 @@ class RunningWorld(World):
             broker.lose_everything()
 
     def take_notices(self) -> None:
-        """Let the city's system consume its queue: fetch and confirm each delivery."""
+        """Consume the queue of the city's system, fetching and confirming each delivery."""
         system, broker = HOME[CITY][1], self.brokers[NATION]
         try:
             for taken, delivery_id in product.notices_for(broker, system):
@@ -106,6 +106,6 @@ class RunningWorld(World):
         product.confirm(self.home, delivery_id, system, self.now)
 
     def send_missing(self, name: str) -> None:
-        """Let a sender that has no verdict submit the same bytes again."""
+        """Resubmit a package whose sender has not received a verdict."""
         with suppress(ProcessDied):
             self.submit(self.packages[name])

@@ -1,4 +1,4 @@
-"""The scenes of every test run; each has few events, which are tried in every order."""
+"""Define the small scenarios whose events every test run tries in every order."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Reduces a failing history to the events that are needed to reproduce the failure."""
+"""Reduce a failing event sequence to the events that reproduce the failure."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ T = TypeVar("T")
 
 
 def shorten(history: Sequence[T], breaks: Callable[[Sequence[T]], bool]) -> list[T]:
-    """Return a minimal part of a history for which ``breaks`` is still true (delta debugging).
+    """Return a minimal subsequence for which ``breaks`` is still true (delta debugging).
 
     Large pieces are left out first, then ever smaller ones, so that long histories need few trials.
     """

@@ -1,4 +1,4 @@
-"""Executes one event of the model and checks the invariants afterwards."""
+"""Execute one event of the model and check the invariants afterwards."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class Broken:
 
 
 def happen(world: World, event: Event, injected: InjectedFault | None = None) -> Sequence[Broken]:
-    """Execute an event; return the invariants that it breaks.
+    """Execute a model event and return the invariant violations that it causes.
 
     Args:
         world: the model.
@@ -58,7 +58,7 @@ def happen(world: World, event: Event, injected: InjectedFault | None = None) ->
         if error.fault is Fault.AXIS:
             return [Broken(promise=NO_OUTAGE, what=f"{event.name}: {error.code}")]
         effects = event.cut_short
-    except Exception as error:  # a process would end with it, so it is a finding
+    except Exception as error:  # it would crash a process, so it is a violation
         what = f"{event.name}: {type(error).__name__}: {str(error).partition(chr(10))[0]}"
         return [Broken(promise=NO_OUTAGE, what=what)]
     if world.injector.fault_count > fault_count or world.skew:  # its work may be incomplete
@@ -69,8 +69,8 @@ def happen(world: World, event: Event, injected: InjectedFault | None = None) ->
     world.change(available=moment.available, given=kept)
     return [
         Broken(promise=name, what=what)
-        for name, promise in PROMISES.items()
-        for what in promise(moment)
+        for name, invariant in PROMISES.items()
+        for what in invariant(moment)
     ]
 
 
@@ -100,7 +100,7 @@ def _moment(world: World, before: dict[str, Records], effects: Effects) -> Momen
 
 
 def end(world: World) -> Sequence[Broken]:
-    """Let time pass until every delivery must have ended; return those that have not."""
+    """Advance time until every delivery must have ended, and return any violations."""
     for name in LAST:
         event = EVENTS[name]
         if not any(

@@ -1,4 +1,4 @@
-"""Random walks: long sequences of events with faults, reproducible by their seed."""
+"""Run long random sequences of events with faults, reproducibly for each seed."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ _MOST_STEPS: Final = 12
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One event of a walk, and the fault that is injected during it."""
+    """One event of a random walk, with the fault that is injected during it."""
 
     event: str
     injected: InjectedFault | None = None
@@ -48,7 +48,7 @@ class Step:
 
 @dataclass(slots=True)
 class Walk:
-    """The results of a walk."""
+    """The steps, fault count and invariant violations of a random walk."""
 
     seed: int
     steps: list[Step] = field(default_factory=list)
@@ -115,9 +115,9 @@ _QUIET: Final = (
 
 
 def walk_at_random(world: RunningWorld, seed: int, *, length: int) -> Walk:
-    """Execute random events with faults, then some days without faults; check the invariants."""
-    chance = random.Random(seed)  # noqa: S311  must be repeatable
-    names = chance.sample(sorted(ALL_EVENTS), chance.randint(10, 30))
+    """Run random events with faults, then fault-free days, checking the invariants."""
+    rng = random.Random(seed)  # noqa: S311  must be repeatable
+    names = rng.sample(sorted(ALL_EVENTS), rng.randint(10, 30))
     names += ["send the circular", _RELAY, _TAKE, _CLOCK]
     walk = Walk(seed)
 
@@ -125,9 +125,9 @@ def walk_at_random(world: RunningWorld, seed: int, *, length: int) -> Walk:
         possible = [name for name in names if ALL_EVENTS[name].is_possible(world)]
         if len(walk.steps) == length or not possible:
             return None
-        name = chance.choice(possible)
-        fails = chance.random() < 0.3 and ALL_EVENTS[name].can_fail
-        fault = InjectedFault(chance.choice(list(Fault)), chance.randint(1, _MOST_STEPS))
+        name = rng.choice(possible)
+        fails = rng.random() < 0.3 and ALL_EVENTS[name].can_fail
+        fault = InjectedFault(rng.choice(list(Fault)), rng.randint(1, _MOST_STEPS))
         return Step(name, fault if fails else None)
 
     fault_count = world.injector.fault_count
@@ -137,7 +137,10 @@ def walk_at_random(world: RunningWorld, seed: int, *, length: int) -> Walk:
 
 
 def replay(world: RunningWorld, steps: Sequence[Step]) -> Sequence[Broken]:
-    """Repeat steps, skipping those that are not possible; return the broken invariants."""
+    """Replay the steps of a random walk and return the invariant violations.
+
+    Steps that are not possible are skipped.
+    """
     left = list(steps)
 
     def choose() -> Step | None:
@@ -171,7 +174,7 @@ def _go(
 
 
 def _settle(world: RunningWorld) -> Sequence[Broken]:
-    """Let days without faults pass; return what has no verdict or has not arrived."""
+    """Simulate fault-free days and report packages that lack a verdict or did not arrive."""
     if world.situation.is_lost:
         world.change(is_lost=False)
     for _ in range(4):

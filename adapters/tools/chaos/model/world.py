@@ -1,4 +1,4 @@
-"""The state of the model: two axes, one clock and a history that can be undone."""
+"""Hold the model's state of two axis instances, one clock and an undoable history."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ from axis.trust.inspection.inspect import Inspection
 
 T = TypeVar("T")
 
-#: The system with a webhook, whose queue the courier consumes.
+#: The system with a webhook, whose queue the webhook sender consumes.
 ENDPOINT: Final = HOME[TOWN][1]
 #: Time between two events.
 STEP: Final = timedelta(minutes=1)
@@ -52,7 +52,7 @@ Given = tuple[str, UUID, str]  #: axis, delivery, system that has fetched it
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Situation:
-    """The state of the model outside the databases; immutable."""
+    """The immutable state of the model outside the databases."""
 
     now: datetime = BEGIN
     directory_changes: tuple[
@@ -72,10 +72,10 @@ class Situation:
 
 
 class World:
-    """Two axes in memory; use it as a context manager."""
+    """An in-memory simulation of two linked axis instances, used as a context manager."""
 
     def __init__(self) -> None:
-        """Create both axes."""
+        """Create both simulated axis instances."""
         self._folder = tempfile.TemporaryDirectory(prefix="axis-model-")
         self._loop = SimulatedLoop()
         self.injector = FaultInjector()
@@ -110,7 +110,7 @@ class World:
 
     @property
     def home(self) -> Axis:
-        """The axis of the ministry."""
+        """The national axis, to which the ministry is connected."""
         return self.axes[NATION]
 
     @property
@@ -119,7 +119,7 @@ class World:
         return self.situation.now + self.skew
 
     def change(self, **words: Any) -> None:
-        """Replace parts of the situation."""
+        """Replace fields of the simulation state."""
         self.situation = replace(self.situation, **words)
 
     def pass_time(self, span: timedelta = STEP) -> None:
@@ -134,14 +134,14 @@ class World:
             axis.database.mark()
 
     def undo(self) -> None:
-        """Undo everything since the last mark."""
+        """Restore the most recently saved state."""
         self.situation, records = self._saved.pop()
         for name, axis in self.axes.items():
             axis.database.undo()
             self._read[name] = axis.database.changes, records[name]
 
     def records(self, axis: str = NATION) -> Records:
-        """Return the current records of an axis; they are read again only after a change."""
+        """Return a snapshot of an axis's records, cached until its database changes."""
         changes = self.axes[axis].database.changes
         known = self._read.get(axis)
         if known is None or known[0] != changes:
@@ -151,7 +151,7 @@ class World:
         return known[1]
 
     def state(self) -> object:
-        """Return a value that is equal for states with the same further behaviour."""
+        """Return a key that is equal for states with the same future behaviour."""
         situation = self.situation
         return (
             tuple(name for name, _ in situation.directory_changes),
@@ -171,18 +171,18 @@ class World:
     # --- the relay ---
 
     def submit(self, package: SignedPackage) -> None:
-        """Submit a package; it waits for the relay."""
+        """Add a package to the simulated intake queue."""
         self.change(intake=(*self.situation.intake, (package.name, self.now)))
 
     def relay(self) -> list[UUID]:
-        """Judge all waiting packages, express ones first, each lane as one batch.
+        """Validate all pending packages in one batch per lane, express first.
 
         Returns:
-            ids of the packages that the ministry's axis judged.
+            ids of the packages that the ministry's axis validated.
         """
         waiting = [(self.packages[name], at) for name, at in self.situation.intake]
         self.change(intake=())
-        judged: list[UUID] = []
+        validated: list[UUID] = []
         for name in self.axes:
             for lane in (Lane.EXPRESS, Lane.NORMAL):
                 batch = [
@@ -192,19 +192,19 @@ class World:
                 ]
                 if batch:
                     self.judge(name, batch)
-                    judged += [notice.package_id for notice in batch if name == NATION]
-        return judged
+                    validated += [notice.package_id for notice in batch if name == NATION]
+        return validated
 
     def tell(self) -> None:
-        """Let the scheduler repeat notices to empty queues; keep those for the courier."""
+        """Republish notices to empty queues, and keep those for the webhook sender."""
         broker = self.brokers[NATION]
         product.tell_queues(self.home, broker, self.run, now=self.now)
-        told = {(ENDPOINT, delivery_id) for _, delivery_id in product.notices_for(broker, ENDPOINT)}
-        self.change(queued=self.situation.queued | told)
+        notified = {(ENDPOINT, delivery_id) for _, delivery_id in product.notices_for(broker, ENDPOINT)}
+        self.change(queued=self.situation.queued | notified)
         broker.lose_everything()
 
     def told_endpoint(self) -> list[UUID]:
-        """Return and remove the delivery ids in the courier's queue."""
+        """Remove and return the delivery ids in the webhook sender's queue."""
         delivery_ids = sorted(
             delivery_id for system, delivery_id in self.situation.queued if system == ENDPOINT
         )
@@ -212,7 +212,7 @@ class World:
         return delivery_ids
 
     def judge(self, name: str, batch: Sequence[IntakeNotice]) -> None:
-        """Judge and record a batch with the relay of an axis."""
+        """Validate and record a batch of packages with the relay of an axis."""
         axis = self.axes[name]
         committed = product.relay(
             axis,
@@ -221,8 +221,8 @@ class World:
             now=self.now,
         )
         product.offered(axis, committed, now=self.now)
-        told = {(system, notice.delivery_id) for system, notice in committed.deliveries}
-        self.change(queued=self.situation.queued | told)
+        notified = {(system, notice.delivery_id) for system, notice in committed.deliveries}
+        self.change(queued=self.situation.queued | notified)
 
     def _examine(self, axis: Axis, notice: IntakeNotice) -> Inspection | Refusal:
         digest = bytes.fromhex(notice.digest)
@@ -240,14 +240,14 @@ class World:
     # --- the directory ---
 
     def enact(self, name: str, act: Callable[[Axis], None], *, axis: str = NATION) -> None:
-        """Change the directory of an axis; ``name`` identifies the change."""
+        """Apply a directory change to an axis and record it under ``name``."""
         act(self.axes[axis])
         self.change(directory_changes=(*self.situation.directory_changes, (name, self.now)))
 
     # --- the link ---
 
     def link(self) -> None:
-        """Run the link in both directions: forward packages and poll their states."""
+        """Run the peer link in both directions to forward packages and poll their states."""
         self._link(NATION, PROVINCE)
         self._link(PROVINCE, NATION)
 

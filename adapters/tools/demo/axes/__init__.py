@@ -1,1 +1,1 @@
-"""The demo of two axes, national and provincial, joined by a connection that can be interrupted."""
+"""A demo of a national and a provincial axis, joined by an interruptible connection."""

@@ -1,4 +1,4 @@
-"""Clients of the offices of both axes; each client verifies what it receives."""
+"""Provide verifying API clients for the offices in the demo of two axis instances."""
 
 from __future__ import annotations
 
@@ -57,16 +57,16 @@ class OfficeClients:
         return received
 
     async def left(self) -> bool:
-        """Return whether any delivery still waits."""
+        """Return whether any office still has a pending delivery."""
         return any([(await client.waiting()).items for client in self._clients.values()])
 
     async def receipts(
         self, office: str, of: Submission | Received, body: bytes | None
     ) -> Sequence[Receipt]:
-        """Return verified receipts from an office's axis; waits until the notary has signed them.
+        """Wait until the notary has signed the receipts, and return them verified.
 
         Raises:
-            TimeoutError: they were not signed in time.
+            TimeoutError: the receipts were not signed in time.
             AxisError: verification failed.
         """
         async with asyncio.timeout(TIMEOUT_S):
@@ -91,7 +91,7 @@ async def opened(*sides: Side) -> AsyncIterator[OfficeClients]:
 
 
 async def until(holds: Callable[[], bool] | Callable[[], Awaitable[bool]]) -> bool:
-    """Wait until a condition holds; return False after the time-out."""
+    """Wait until a condition holds, and return False on timeout."""
     try:
         async with asyncio.timeout(TIMEOUT_S):
             while True:

@@ -1,4 +1,4 @@
-"""A TCP forwarder between two axes that can be cut, or made to lose answers."""
+"""A TCP forwarder between two axis instances that can disconnect or drop responses."""
 
 from __future__ import annotations
 
@@ -13,18 +13,21 @@ PIECE: Final = 65536
 
 
 class Condition(StrEnum):
-    """The condition of the connection."""
+    """The state of the simulated connection between two axis instances."""
 
     WHOLE = "whole"
-    DEAF = "deaf"  #: requests arrive; the answer to a POST is lost, and the connection is closed
+    DEAF = "deaf"  #: requests arrive, but a POST loses its response and its connection
     CUT = "cut"  #: no connection is possible
 
 
 class Line:
-    """Forwards connections to a local port, unless it is cut."""
+    """An interruptible TCP forwarder to a local port."""
 
     def __init__(self, port: int) -> None:
-        """Reserve a local port; nothing is forwarded before the context is entered."""
+        """Reserve a local port.
+
+        Nothing is forwarded until the context is entered.
+        """
         self._port = port
         self._listening = socket.create_server(("127.0.0.1", 0))
         self._server: asyncio.Server | None = None
@@ -35,7 +38,7 @@ class Line:
 
     @property
     def url(self) -> str:
-        """The URL of the near end."""
+        """The URL on which the forwarder listens."""
         return f"http://127.0.0.1:{self._listening.getsockname()[1]}"
 
     async def __aenter__(self) -> Self:
@@ -60,7 +63,7 @@ class Line:
             writer.close()
 
     def mend(self) -> None:
-        """Forward everything again."""
+        """Resume forwarding all traffic."""
         self.condition = Condition.WHOLE
 
     async def _carry(self, near: asyncio.StreamReader, back: asyncio.StreamWriter) -> None:
@@ -103,26 +106,26 @@ class _Connection:
 
     async def run(self) -> None:
         """Forward both directions until either end closes."""
-        ways = [asyncio.create_task(self._ask()), asyncio.create_task(self._answer())]
-        await asyncio.wait(ways, return_when=asyncio.FIRST_COMPLETED)
-        for way in ways:
+        tasks = [asyncio.create_task(self._ask()), asyncio.create_task(self._answer())]
+        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        for way in tasks:
             way.cancel()
-        await asyncio.gather(*ways, return_exceptions=True)
+        await asyncio.gather(*tasks, return_exceptions=True)
 
     async def _ask(self) -> None:
         with suppress(OSError):
-            while piece := await self._near.read(PIECE):
-                # The client waits for each answer, so every request starts a new piece.
-                if piece.startswith((b"GET ", b"POST ", b"PUT ", b"HEAD ")):
-                    self._posts = piece.startswith(b"POST ")
-                self._forth.write(piece)
+            while chunk := await self._near.read(PIECE):
+                # The client waits for each response, so every request starts a new chunk.
+                if chunk.startswith((b"GET ", b"POST ", b"PUT ", b"HEAD ")):
+                    self._posts = chunk.startswith(b"POST ")
+                self._forth.write(chunk)
                 await self._forth.drain()
 
     async def _answer(self) -> None:
         with suppress(OSError):
-            while piece := await self._far.read(PIECE):
+            while chunk := await self._far.read(PIECE):
                 if self._posts and self._line.condition is Condition.DEAF:
                     self._line.answers_lost += 1
                     return
-                self._back.write(piece)
+                self._back.write(chunk)
                 await self._back.drain()

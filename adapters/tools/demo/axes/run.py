@@ -1,4 +1,4 @@
-"""Runs the demo of two axes: sets them up, sends documents, verifies both ledgers, cleans up."""
+"""Run the demo of two linked axis instances and verify both ledgers."""
 
 from __future__ import annotations
 
@@ -28,20 +28,20 @@ PROVINCIAL: Final = tuple(system for system in SYSTEMS if CENTRE not in system.o
 def run_two_axes(
     home: Path, samples: Path | None, *, lang: Lang, echo: Callable[[str], None]
 ) -> list[str]:
-    """Run the demo of two axes in a new folder ``home``; return the failed checks.
+    """Run the two-axis demo in the new folder ``home`` and return the failed checks.
 
     Raises:
         NoRabbitMQError: there is no RabbitMQ on this machine.
     """
     shutil.rmtree(home, ignore_errors=True)
     home.mkdir(parents=True)
-    teller = Teller(lang, echo)
-    teller.head(
+    reporter = Teller(lang, echo)
+    reporter.head(
         "Starting RabbitMQ, with a virtual host for each axis",
         "Khởi động RabbitMQ, mỗi trục một máy chủ ảo",
     )
     with PrivateRabbitMQ(home / "rabbitmq", disposable=True) as broker:
-        teller.head(
+        reporter.head(
             "Two axes: the national one for the Government Office, another for a province and its "
             "communes",
             "Hai trục: trục quốc gia cho Văn phòng Chính phủ, trục của tỉnh cho tỉnh và các xã",
@@ -70,37 +70,37 @@ def run_two_axes(
         province.link(nation, back.url)
         sides = (nation, province)
         for side in sides:
-            teller.note(f"{side.system_id}: {', '.join(side.signers)}")
+            reporter.note(f"{side.system_id}: {', '.join(side.signers)}")
         try:
             for side in sides:
                 side.start("notary", "gateway", "peers")
-            papers = SamplePackages(samples, now=datetime.now(UTC))
+            sample_packages = SamplePackages(samples, now=datetime.now(UTC))
             names: list[str] = []
             try:
-                names = asyncio.run(_day(nation, province, onward, back, papers, teller))
+                names = asyncio.run(_day(nation, province, onward, back, sample_packages, reporter))
             except TimeoutError:
-                teller.check(False, "what should follow did not come", "bước tiếp theo không tới")
-            teller.head(
+                reporter.check(False, "what should follow did not come", "bước tiếp theo không tới")
+            reporter.head(
                 "7. Both ledgers, every row and hash up to the signed roots",
                 "7. Cả hai sổ cái, từng dòng và mã băm tới gốc đã ký",
             )
             for side in sides:
-                verify_ledger(side, teller)
+                verify_ledger(side, reporter)
             for name in names:
                 for side in sides:
                     command = f"{side.system_id}: axis trace {name}"
-                    teller.head(command, command)
-                    show_history(side, name, teller)
+                    reporter.head(command, command)
+                    show_history(side, name, reporter)
         finally:
             for side in sides:
                 side.stop()
-    return teller.wrong
+    return reporter.wrong
 
 
 async def _day(
     nation: Side, province: Side, onward: Line, back: Line, papers: SamplePackages, teller: Teller
 ) -> list[str]:
-    # Do not log retries: the demo itself tells when the connection is interrupted.
+    # Do not log retries, because the demo itself reports the interrupted connection.
     logging.getLogger("adapters.client").setLevel(logging.ERROR)
     await asyncio.gather(nation.ready(), province.ready())
     async with onward, back, opened(nation, province) as clients:

@@ -1,4 +1,7 @@
-"""One of the demo's two axes, with its own database, broker, keys and ledger."""
+"""Set up one of the demo's two axis instances, with its own database, keys and ledger.
+
+Each instance also has its own broker.
+"""
 
 from __future__ import annotations
 
@@ -25,13 +28,13 @@ from axis.settings import (
     Settings,
 )
 
-#: After this time a link counts as down; short, to keep the demo short.
+#: A link counts as down after this time, which is low to keep the demo short.
 PATIENCE_S: Final = 2.0
 RETRY_MOST_S: Final = 2.0
 
 
 class Side(DemoAxis):
-    """One axis of the demo, with its own keys and authority."""
+    """One of two linked demo installations, with its own keys and certificate authority."""
 
     def __init__(
         self,
@@ -43,7 +46,7 @@ class Side(DemoAxis):
         name: str,
         systems: Sequence[ConnectedSystem],
     ) -> None:
-        """Create the axis; ``system_id`` is its id at the other one."""
+        """Create an installation that its peer knows as ``system_id``."""
         super().__init__(
             Settings(
                 home=str(home),
@@ -59,16 +62,16 @@ class Side(DemoAxis):
         self.system_id = system_id
 
     def is_down(self) -> bool:
-        """Return whether it knows that the link to the other axis does not work."""
+        """Return whether this axis has detected that the link to its peer is down."""
         return list_links(self.engine)[0][0].failed_at is not None
 
     def is_at_rest(self) -> bool:
-        """Return whether the link works and nothing waits to be sent over it."""
+        """Return whether the peer link works and has no pending deliveries."""
         ((peer, left),) = list_links(self.engine)
         return peer.failed_at is None and not left.waiting and not left.under_way
 
     def client(self, system: ConnectedSystem) -> AbstractAsyncContextManager[AsyncClient]:
-        """Return a client for a system of this axis; the client verifies all that it receives."""
+        """Return a verifying API client for a system of this axis."""
         return AsyncClient(
             self.url,
             token=self.tokens[system.system_id],
@@ -78,7 +81,7 @@ class Side(DemoAxis):
         )
 
     def register(self, other: Side) -> None:
-        """Add the other axis as a system that serves its offices, and their certificates.
+        """Register the peer axis as a system, together with its offices' certificates.
 
         This and :meth:`link` are the steps of docs/integrate/peer.md; the other axis does the same.
         """
@@ -87,7 +90,7 @@ class Side(DemoAxis):
             system_id=other.system_id, offices=tuple(other.signers), receives_by=ReceivesBy.PEER
         )
         connect_systems(self.engine, [system], now=now)
-        # The issuer of the certificates, too: this axis verifies everything itself.
+        # Trust the issuer of the certificates too, because this axis verifies everything itself.
         for folder in ("anchors", "intermediates", "crls"):
             for file in other.settings.path(f"certs/{folder}").iterdir():
                 target = self.settings.path(f"certs/{folder}") / f"{other.system_id}-{file.name}"
@@ -98,7 +101,7 @@ class Side(DemoAxis):
         )
 
     def link(self, other: Side, url: str) -> None:
-        """Record the URL of the other axis, and the token that it gives to this one."""
+        """Record the URL of the peer axis and the token that the peer issues to this axis."""
         given = issue_tokens(other.engine, other.settings, [self.system_id])
         token = self.settings.path(f"{other.system_id}.token")
         token.touch(mode=0o600)

@@ -1,4 +1,4 @@
-"""The steps of the demo with two axes; every step reports whether its checks passed."""
+"""Run the steps of the two-axis demo and report whether their checks pass."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from axis.ledger.events import Event
 from axis.services.ledger.signing import origin_of
 
 COMMUNE: Final = COMMUNES[2]
-#: The document that is sent while the connection is cut: number and notation.
+#: Numbers and notations of the documents that are sent while the connection is interrupted.
 DURING: Final = (Code(number="7901", notation="VPCP-TTĐT"), Code(number="7902", notation="VPCP-KT"))
 UPWARDS: Final = Code(number="13", notation="BC-UBND")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Sent:
-    """A document as an office signed and sent it."""
+    """A signed document that an office has submitted in the demo."""
 
     package: bytes
     sign: str
@@ -42,7 +42,7 @@ class Sent:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Day:
-    """The demo's steps and their state."""
+    """The steps of the two-axis demo and their shared state."""
 
     nation: Side
     province: Side
@@ -53,7 +53,7 @@ class Day:
     teller: Teller
 
     async def tell(self) -> list[str]:
-        """Run all steps; return the documents' names, to trace them."""
+        """Run all demo steps and return the document numbers for tracing."""
         directive, received = await self._down()
         await self._statuses(directive, received)
         await self._up()
@@ -78,10 +78,10 @@ class Day:
             "2. Xã báo đã đến (01) và đã vào sổ (03)",
         )
         for code in (StatusCode.ARRIVED, StatusCode.REGISTERED):
-            answer = await self.clients.of(COMMUNE).report(received, code)
+            submission = await self.clients.of(COMMUNE).report(received, code)
             (status,) = await self.clients.next(CENTRE, 1)
             self.teller.check(
-                status.delivery.sha256 == answer.sha256
+                status.delivery.sha256 == submission.sha256
                 and isinstance(status.envelope, StatusEnvelope)
                 and status.envelope.status_code is code,
                 f"{code.value} is back over the other link, as the commune signed it",
@@ -179,18 +179,18 @@ class Day:
             f"cả hai nói về cùng một dãy byte ({directive.digest[:12]})",
         )
 
-    async def _send(self, office: str, paper: SamplePackage) -> Sent:
-        package = self.clients.sign(office, paper.package)
-        answer = await self.clients.of(office).submit(package)
-        assert isinstance(paper.envelope, DocumentEnvelope)  # noqa: S101
-        sign = paper.envelope.code.sign
+    async def _send(self, office: str, sample: SamplePackage) -> Sent:
+        package = self.clients.sign(office, sample.package)
+        submission = await self.clients.of(office).submit(package)
+        assert isinstance(sample.envelope, DocumentEnvelope)  # noqa: S101
+        sign = sample.envelope.code.sign
         self.teller.check(
-            answer.state == "accepted", f"{sign} accepted at home", f"{sign}: trục nhà đã tiếp nhận"
+            submission.state == "accepted", f"{sign} accepted at home", f"{sign}: trục nhà đã tiếp nhận"
         )
-        return Sent(package=package, sign=sign, submission=answer)
+        return Sent(package=package, sign=sign, submission=submission)
 
     async def _take(self, office: str, *sent: Sent) -> list[Received]:
-        """Receive all packages sent to an office; the office's client verifies them."""
+        """Receive the packages sent to an office, and verify them with its client."""
         received = await self.clients.next(office, len(sent))
         wanted = {document.digest for document in sent}
         found = {hashlib.sha256(package.body).hexdigest() for package in received}

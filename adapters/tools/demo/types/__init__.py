@@ -1,1 +1,1 @@
-"""The demo of message types: three example systems, and the daily report of 17:00 about them."""
+"""A demo of message types with three example systems and the daily 17:00 report."""

@@ -1,4 +1,4 @@
-"""Sets up an axis with offices, message types, and settings files for three example systems."""
+"""Set up an installation with message types and settings for three example systems."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ PROGRAMS: Final = {
 
 
 class Place(DemoAxis):
-    """An axis with the message types, and a folder for each example system."""
+    """A demo installation with the message types and a folder for each example system."""
 
     def __init__(self, home: Path, amqp_url: str) -> None:
         super().__init__(
@@ -60,7 +60,7 @@ class Place(DemoAxis):
             self._equip(program, system_id, code)
 
     def run(self, program: str, *words: str) -> subprocess.CompletedProcess[str]:
-        """Run an example system to its end."""
+        """Run an example system and wait until it exits."""
         return subprocess.run(
             [
                 sys.executable,
@@ -101,5 +101,5 @@ class Place(DemoAxis):
 
 
 def today() -> datetime:
-    """Return the present time in whole seconds."""
+    """Return the current time in whole seconds."""
     return datetime.now(UTC).replace(microsecond=0)

@@ -1,4 +1,4 @@
-"""Runs the demo of message types: dossiers, a report, a task, and the daily report of 17:00."""
+"""Run the message types demo with dossiers, a report, a task and the daily report."""
 
 from __future__ import annotations
 
@@ -43,12 +43,13 @@ EXPECTED: Final = {
     "report": (3, 3, 3, 0, 2, 1, 1),
     "task": (2, 2, 2, 0, 1, 1, 0),
 }
-#: The demo's steps must fall into one daily report; they begin at least so long before its end.
+#: The demo's steps must fall into one daily report, so they start at least this long before its
+#: end.
 _NEEDED: Final = timedelta(minutes=3)
 
 
 class _ProgramFailedError(Exception):
-    """An example system did not end as it should; the later steps depend on its work."""
+    """An error that stops the demo when an example system exits unexpectedly."""
 
 
 def run_types(
@@ -87,7 +88,7 @@ def reporting_day(now: datetime) -> Period:
 
 
 class _Day:
-    """The demo's steps."""
+    """The steps of the message types demo."""
 
     def __init__(self, place: Place, teller: Teller, day: Period) -> None:
         self._place = place
@@ -95,7 +96,7 @@ class _Day:
         self._day = day
 
     def tell(self) -> None:
-        """Run all steps."""
+        """Run all steps of the message types demo."""
         self._dossiers()
         self._portal()
         self._report_and_task()
@@ -175,12 +176,12 @@ class _Day:
         found: dict[str, Day] = {}
         for line in report.lines:
             found.setdefault(line.type, Day()).add(line.tally)
-        figures = {
+        statistics = {
             kind: (day.sent, day.arose, day.delivered, day.left, day.due, day.in_time, day.late)
             for kind, day in found.items()
         }
         self._teller.check(
-            figures == EXPECTED and not any(day.refused for day in found.values()),
+            statistics == EXPECTED and not any(day.refused for day in found.values()),
             "the report of 17:00 is right about all four types: everything arrived",
             "báo cáo 17:00 đúng với cả bốn loại: tất cả đã đến nơi",
         )
@@ -213,10 +214,10 @@ class _Day:
         ranked, _ = rank_offices(self._place.engine, name, key, now=today())
         for rank, office, how in ranked:
             self._teller.note(f"{rank or '–'}  {office.address}  {how.value}")
-        standings = {office.address: how.value for _, office, how in ranked}
+        statuses = {office.address: how.value for _, office, how in ranked}
         answering = sum(office.documents for _, office, _ in ranked)
         self._teller.check(
-            standings == expected and answering == documents,
+            statuses == expected and answering == documents,
             f"{name} {key}: who has answered, and who has not",
             f"{name} {key}: ai đã trả lời, ai chưa",
         )
@@ -242,8 +243,8 @@ class _Day:
     def _kept(self) -> list[Path]:
         return sorted((self._place.home / "portal" / "dossiers").glob("*.json"))
 
-    def _run(self, program: str, *words: str, code: int = 0) -> str:
-        done = self._place.run(program, *words)
+    def _run(self, program: str, *arguments: str, code: int = 0) -> str:
+        done = self._place.run(program, *arguments)
         for line in done.stdout.splitlines():
             self._teller.note(f"{program}: {line}")
         # An uncaught exception also ends with 1, like a refused package.
@@ -252,8 +253,8 @@ class _Day:
             self._teller.note(done.stderr[-2000:])
         self._teller.check(
             is_right,
-            f"{program} {' '.join(words[:1])} ended as it should",
-            f"{program} {' '.join(words[:1])} kết thúc đúng",
+            f"{program} {' '.join(arguments[:1])} ended as it should",
+            f"{program} {' '.join(arguments[:1])} kết thúc đúng",
         )
         if not is_right:
             raise _ProgramFailedError

@@ -1,7 +1,7 @@
-"""The situations that ``axis ready`` plays, in this order; each topic has a table of its own.
+"""List the scenarios that ``axis ready`` runs, in order, with one table per topic.
 
-To add one, add an entry to a table; steps are in :mod:`adapters.tools.ready.steps`, and what a
-system must do, with the correction, in :mod:`adapters.tools.ready.requirements`.
+To add a scenario, add an entry to a table. The steps are in :mod:`adapters.tools.ready.steps`. The
+requirements and their fixes are in :mod:`adapters.tools.ready.requirements`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Recalls, updates and replacements of documents that the system received."""
+"""Scenarios with recalls, updates and replacements of documents that were received."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What documents contain."""
+"""Scenarios with unusual document contents and attachments."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from adapters.tools.ready.steps import document, large_part, many_files, must, t
 from adapters.tools.ready.variants import about_the_last, due, express, without_number
 from adapters.tools.ready.words import Words
 
-#: Every letter that Vietnamese has beside ASCII; a file's name may have 200 bytes.
+#: All non-ASCII letters of Vietnamese. A file name may have 200 bytes.
 _CAPITALS: Final = "ÀÁẢÃẠĂẰẮẲẴẶÂẦẤẨẪẬĐÈÉẺẼẸÊỀẾỂỄỆÌÍỈĨỊÒÓỎÕỌÔỒỐỔỖỘƠỜỚỞỠỢÙÚỦŨỤƯỪỨỬỮỰỲÝỶỸỴ"
 _SMALL: Final = "àáảãạăằắẳẵặâầấẩẫậđèéẻẽẹêềếểễệìíỉĩịòóỏõọôồốổỗộơờớởỡợùúủũụưừứửữựỳýỷỹỵ"
 _LARGE: Final = b"0123456789abcdef" * (1 << 20)  # 16 MiB

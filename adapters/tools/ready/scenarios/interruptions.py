@@ -1,4 +1,4 @@
-"""The axis, the line or the credentials fail for a while."""
+"""Scenarios in which the axis, the connection or the credentials fail temporarily."""
 
 from __future__ import annotations
 

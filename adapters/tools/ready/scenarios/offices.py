@@ -1,4 +1,4 @@
-"""Who receives and signs documents."""
+"""Scenarios about the recipients, identifiers and signers of documents."""
 
 from __future__ import annotations
 

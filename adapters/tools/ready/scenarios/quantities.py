@@ -1,4 +1,7 @@
-"""Many documents at once; these come last, because a slow system works on them for long."""
+"""Scenarios with many documents at once.
+
+They run last, because a slow system takes a long time to process them.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Documents that the system sends, and what comes back about them."""
+"""Scenarios in which the vendor's system sends documents and receives their statuses."""
 
 from __future__ import annotations
 
