@@ -1,1 +1,1 @@
-"""Checks of an installation, and alerts about what they find."""
+"""Health checks of an installation, and alerts about the problems that they find."""

@@ -1,4 +1,4 @@
-"""Records and reads the credentials of systems; every change raises their version."""
+"""Store and read the credentials of systems; every change increments their version."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ from axis.store.tables.trust import CERTIFICATE
 from axis.trust.access.credentials import Credentials
 from axis.trust.access.values import ClientCertificate, Scope, SharedSecret, Term, Token
 
-#: How long a key of a repeated request is remembered.
+#: How long an idempotency key is kept.
 KEYS_KEPT: Final = timedelta(hours=48)
 
 
 def access_version(connection: sa.Connection) -> int:
-    """Return the version of the credentials; every change raises it."""
+    """Return the version number of the credentials, which every change increments."""
     return connection.scalar(sa.select(ACCESS_VERSION.c.version)) or 0
 
 
@@ -58,19 +58,19 @@ def add_token(connection: sa.Connection, token: Token) -> None:
 
 
 def list_tokens(connection: sa.Connection, *, system_id: str | None = None) -> list[Token]:
-    """Return tokens, ended ones too, the oldest first."""
+    """Return the access tokens, including expired and revoked tokens, oldest first."""
     return [_token(row) for row in connection.execute(_listed(ACCESS_TOKEN, system_id))]
 
 
 def find_token(connection: sa.Connection, token_id: str) -> Token | None:
-    """Return a token, even if it has ended."""
+    """Return an access token by its ID, even if it has expired or been revoked."""
     query = sa.select(ACCESS_TOKEN).where(ACCESS_TOKEN.c.id == token_id)
     row = connection.execute(query).first()
     return None if row is None else _token(row)
 
 
 def revoke_token(connection: sa.Connection, token_id: str, *, at: datetime) -> bool:
-    """Revoke a token from ``at`` on; return False if it has ended by then anyway.
+    """Revoke a token as of ``at``; return False if it is already invalid by then.
 
     Raises:
         AxisError: ``access.unknown``: there is no such token.
@@ -81,7 +81,7 @@ def revoke_token(connection: sa.Connection, token_id: str, *, at: datetime) -> b
 def end_tokens(
     connection: sa.Connection, system_id: str, *, at: datetime, but: str | None = None
 ) -> int:
-    """Revoke the tokens of a system from ``at`` on, except ``but``; return how many changed."""
+    """Revoke all tokens of a system except ``but`` as of ``at``, and return the count."""
     return _end_all(connection, ACCESS_TOKEN, system_id, at=at, but=but)
 
 
@@ -101,7 +101,7 @@ def add_secret(connection: sa.Connection, secret: SharedSecret) -> None:
 
 
 def list_secrets(connection: sa.Connection, *, system_id: str | None = None) -> list[SharedSecret]:
-    """Return shared secrets, ended ones too, the oldest first."""
+    """Return the shared secrets, including expired and revoked secrets, oldest first."""
     return [
         SharedSecret(
             id=row.id,
@@ -116,7 +116,7 @@ def list_secrets(connection: sa.Connection, *, system_id: str | None = None) -> 
 
 
 def revoke_secret(connection: sa.Connection, secret_id: str, *, at: datetime) -> bool:
-    """Revoke a shared secret from ``at`` on; return False if it has ended by then anyway.
+    """Revoke a shared secret as of ``at``; return False if it is already invalid by then.
 
     Raises:
         AxisError: ``access.unknown``: there is no such secret.
@@ -127,12 +127,15 @@ def revoke_secret(connection: sa.Connection, secret_id: str, *, at: datetime) ->
 def end_secrets(
     connection: sa.Connection, system_id: str, *, at: datetime, but: str | None = None
 ) -> int:
-    """Revoke the shared secrets of a system from ``at`` on, except ``but``; return how many."""
+    """Revoke a system's shared secrets except ``but`` as of ``at``, and return the count."""
     return _end_all(connection, ACCESS_SECRET, system_id, at=at, but=but)
 
 
 def bind_client_certificate(connection: sa.Connection, bound: ClientCertificate) -> bool:
-    """Let a system authenticate with a registered certificate; return False if it can already."""
+    """Allow a system to authenticate with a registered certificate.
+
+    Return False if the same binding already exists.
+    """
     for certificate in list_client_certificates(connection, system_id=bound.system_id):
         same = certificate.sha256 == bound.sha256 and certificate.scopes == bound.scopes
         if same and certificate.term.until == bound.term.until:
@@ -153,9 +156,9 @@ def bind_client_certificate(connection: sa.Connection, bound: ClientCertificate)
 def list_client_certificates(
     connection: sa.Connection, *, system_id: str | None = None
 ) -> list[ClientCertificate]:
-    """Return the certificates that systems authenticate with, ended ones too, the oldest first.
+    """Return the client certificates of systems, valid or not, oldest first.
 
-    A certificate that is revoked in the certificate registry counts as ended.
+    A certificate that is revoked in the certificate registry counts as revoked here too.
     """
     query = (
         sa.select(ACCESS_CERTIFICATE, CERTIFICATE.c.revoked_at.label("withdrawn_at"))
@@ -187,9 +190,9 @@ def list_client_certificates(
 def release_client_certificate(
     connection: sa.Connection, sha256: bytes, system_id: str, *, at: datetime
 ) -> bool:
-    """Stop a system from authenticating with a certificate; return False if it could not anyway."""
+    """Revoke a system's client certificate binding; return False if there was none."""
     _raise_version(connection)
-    done = connection.execute(
+    result = connection.execute(
         sa.update(ACCESS_CERTIFICATE)
         .where(
             ACCESS_CERTIFICATE.c.certificate_sha256 == sha256,
@@ -198,13 +201,13 @@ def release_client_certificate(
         )
         .values(revoked_at=at)
     )
-    return done.rowcount > 0
+    return result.rowcount > 0
 
 
 def claim_key(
     connection: sa.Connection, system_id: str, key: str, package_id: UUID, *, at: datetime
 ) -> UUID:
-    """Return the package that an idempotency key of a system stands for: this one if it is new."""
+    """Claim an idempotency key for a package and return the package that owns the key."""
     known: UUID | None = connection.scalar(
         sa.select(IDEMPOTENCY_KEY.c.package_id).where(
             IDEMPOTENCY_KEY.c.system_id == system_id, IDEMPOTENCY_KEY.c.key == key
@@ -268,11 +271,11 @@ def _end_all(
 
 
 def _raise_version(connection: sa.Connection) -> None:
-    """Raise the version; the lock on its row serialises changes."""
-    done = connection.execute(
+    """Increment the credentials version; the lock on its row serialises changes."""
+    result = connection.execute(
         sa.update(ACCESS_VERSION).values(version=ACCESS_VERSION.c.version + 1)
     )
-    if done.rowcount == 0:
+    if result.rowcount == 0:
         connection.execute(sa.insert(ACCESS_VERSION).values(id=1, version=1))
 
 
@@ -281,7 +284,7 @@ def _words(scopes: Iterable[Scope]) -> str:
 
 
 def _scopes(words: str) -> frozenset[Scope]:
-    """Parse scopes; unknown words, as of a newer release, are ignored."""
+    """Parse space-separated scopes, ignoring unknown scopes from newer releases."""
     return frozenset(scope for scope in Scope if scope.value in words.split())
 
 

@@ -1,4 +1,4 @@
-"""Records of who looked at documents, and of who searched by what."""
+"""Store and query the access log of document views and searches."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from axis.store.tables.delivery import DELIVERY, PACKAGE
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Reading:
-    """One look at a document, at a list of documents, or at the result of a search."""
+    """An access log entry for a view of a document, a document list or search results."""
 
     id: UUID
     at: datetime
     who: str
     action: str  #: a command such as ``trace``, or a page of the console such as ``/search``
-    package_id: UUID | None = None  #: None: a list or a search
-    criteria: str = ""  #: names of what was searched by, such as ``office since words``
+    package_id: UUID | None = None  #: None for a list or a search
+    criteria: str = ""  #: names of the search criteria, such as ``office since words``
     words: str = ""  #: keyed digests of the searched words
     why: str | None = None
 
@@ -31,10 +31,10 @@ class Reading:
 _INSERT = sa.insert(READING)
 
 
-def add_readings(connection: sa.Connection, readings: Sequence[Reading]) -> None:
-    """Record looks."""
+def add_readings(connection: sa.Connection, entries: Sequence[Reading]) -> None:
+    """Insert access log entries."""
     names = Reading.__slots__
-    rows = [{name: getattr(reading, name) for name in names} for reading in readings]
+    rows = [{name: getattr(entry, name) for name in names} for entry in entries]
     connection.execute(_INSERT, rows)
 
 
@@ -48,16 +48,16 @@ def list_readings(
     only_searches: bool = False,
     limit: int | None = None,
 ) -> Iterator[Reading]:
-    """Yield looks from ``since`` to before ``until``, newest first.
+    """Yield the access log entries in a period (``until`` is exclusive), newest first.
 
     Args:
         connection: the transaction.
-        package: a condition on the package that was looked at.
-        who: only this account.
-        since: the first instant.
-        until: the end.
-        only_searches: only looks for which words were searched.
-        limit: at most so many.
+        package: a condition on the package that was viewed.
+        who: return only the entries of this account.
+        since: the start of the period.
+        until: the end of the period.
+        only_searches: return only the entries for searches by words.
+        limit: the maximum number of entries.
     """
     c = READING.c
     query = sa.select(READING).order_by(c.at.desc(), c.id).limit(limit)
@@ -78,7 +78,10 @@ def list_readings(
 def readings_between(
     connection: sa.Connection, since: datetime, until: datetime
 ) -> Iterator[Reading]:
-    """Yield the looks from ``since`` to before ``until``, in the order of the ledger's digest."""
+    """Yield the access log entries in a period, in the order used for the ledger digest.
+
+    ``since`` is inclusive and ``until`` is exclusive.
+    """
     c = READING.c
     query = sa.select(READING).where(c.at >= since, c.at < until).order_by(c.at, c.id)
     for row in connection.execute(query):
@@ -88,12 +91,12 @@ def readings_between(
 def is_about(
     package_ids: Collection[UUID], document_ids: Collection[str]
 ) -> sa.ColumnElement[bool]:
-    """Return the condition that a package is one of these, or has one of these DocumentIds."""
+    """Build an SQL condition that matches packages by ID or by DocumentId."""
     return sa.or_(PACKAGE.c.id.in_(package_ids), PACKAGE.c.document_id.in_(document_ids))
 
 
 def first_reading(connection: sa.Connection) -> datetime | None:
-    """Return when the oldest recorded look was."""
+    """Return the time of the oldest access log entry."""
     found: datetime | None = connection.scalar(
         sa.select(READING.c.at).order_by(READING.c.at).limit(1)
     )
@@ -101,17 +104,17 @@ def first_reading(connection: sa.Connection) -> datetime | None:
 
 
 def count_readings(connection: sa.Connection, *, before: datetime) -> int:
-    """Return the number of looks before an instant."""
+    """Return the number of access log entries before a given time."""
     query = sa.select(sa.func.count()).select_from(READING).where(READING.c.at < before)
     return connection.scalar(query) or 0
 
 
 def remove_readings(connection: sa.Connection, *, before: datetime) -> int:
-    """Delete the looks before an instant, and return how many there were."""
+    """Delete the access log entries before a given time and return their number."""
     return connection.execute(sa.delete(READING).where(READING.c.at < before)).rowcount
 
 
 def packages_of_deliveries(connection: sa.Connection, delivery_ids: Collection[UUID]) -> set[UUID]:
-    """Return the packages that deliveries are about."""
+    """Return the IDs of the packages that the given deliveries belong to."""
     query = sa.select(DELIVERY.c.package_id).where(DELIVERY.c.id.in_(delivery_ids))
     return set(connection.scalars(query))

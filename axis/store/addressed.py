@@ -1,4 +1,4 @@
-"""Finds the deliveries that a status or a change refers to."""
+"""Find the deliveries that a status message or change request refers to."""
 
 from __future__ import annotations
 
@@ -21,7 +21,8 @@ from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST, UPDATE_WITHOUT_ORIGINAL
 from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_INBOX
 
-#: Only so many of the newest packages with one DocumentId are read: some systems use one for all.
+#: The maximum number of packages read per DocumentId, newest first. Some systems use the same
+#: DocumentId for every package.
 MOST_PACKAGES: Final = 100
 
 #: Field of :class:`Addressed` → column.
@@ -66,13 +67,14 @@ def addressed_under(
     *,
     papers: Collection[str],
 ) -> Mapping[str, list[Addressed]]:
-    """Return the deliveries of accepted packages by name, oldest first.
+    """Return the deliveries of accepted packages for each document reference, oldest first.
 
     Args:
         connection: the transaction.
-        wanted: name → the offices that may have sent it. A name is a DocumentId, the axis's id of
-            a package or delivery, or a number and notation. If these offices sent nothing with that
-            name, packages of other senders with this DocumentId or id are returned.
+        wanted: maps each reference to the offices that may have sent it. A reference is a
+            DocumentId, the axis's ID of a package or delivery, or a number and notation. If these
+            offices sent nothing under that reference, packages of other senders with this
+            DocumentId or ID are returned.
         papers: the message types that can have statuses and changes.
     """
     pairs = [(name, sender) for name, senders in wanted.items() for sender in senders]
@@ -92,17 +94,18 @@ def with_updates(
     found: Mapping[str, list[Addressed]],
     wanted: Mapping[str, Collection[str]],
 ) -> dict[str, list[Addressed]]:
-    """Add the updates of documents that have a DocumentId of their own.
+    """Extend the found deliveries with those of document updates that have a new DocumentId.
 
-    Whoever recalls or changes a document means its newest version, too. ``found`` is a result of
-    :func:`addressed_under`, and ``wanted`` those of its names and senders that need the updates.
+    A recall or change of a document also applies to its newest version. ``found`` is a result of
+    :func:`addressed_under`, and ``wanted`` contains the references and senders that need the
+    updates.
     """
     c = CHANGE_REQUEST.c
-    every = dict(found)
+    extended = dict(found)
     for name, senders in wanted.items():
         if instead := _updates_without_original(connection, name, senders):
-            every[name] = [*instead, *every.get(name, ())]
-        known = {delivery.package_id for delivery in every.get(name, ())}
+            extended[name] = [*instead, *extended.get(name, ())]
+        known = {delivery.package_id for delivery in extended.get(name, ())}
         fresh = known
         while fresh:
             query = sa.select(c.package_id, c.target_package_id).distinct()
@@ -114,20 +117,20 @@ def with_updates(
             known = known | fresh
             if fresh:
                 updates = connection.execute(_rows().where(PACKAGE.c.id.in_(fresh)))
-                every[name] = [
-                    *every[name],
+                extended[name] = [
+                    *extended[name],
                     *(
                         replace(update, changed=changed[update.package_id])
                         for update in map(_addressed, updates)
                     ),
                 ]
-    return every
+    return extended
 
 
 def add_update_without_original(
     connection: sa.Connection, package_id: UUID, document_id: str
 ) -> None:
-    """Record that an update takes the place of a document that this axis never had."""
+    """Record an update whose original document never passed through this axis."""
     values = {"package_id": package_id, "document_id": document_id[:255]}
     connection.execute(sa.insert(UPDATE_WITHOUT_ORIGINAL).values(values))
 
@@ -149,12 +152,12 @@ def _updates_without_original(
 
 
 def _by_sender(
-    connection: sa.Connection, pairs: Sequence[tuple[str, str]], papers: Collection[str]
+    connection: sa.Connection, pairs: Sequence[tuple[str, str]], document_types: Collection[str]
 ) -> dict[str, list[Addressed]]:
     found: dict[str, list[Addressed]] = {}
     if is_postgresql(connection):
         names, senders = zip(*pairs, strict=True)
-        values = (list(names), list(senders), list(papers))
+        values = (list(names), list(senders), list(document_types))
         for name, *row in connection.exec_driver_sql(_BY_SENDER, values):
             found.setdefault(name, []).append(_addressed(row))
         return found
@@ -162,7 +165,7 @@ def _by_sender(
         ids: list[UUID] = []
         for sender in {sender for other, sender in pairs if other == name}:
             same = (PACKAGE.c.document_id == name, PACKAGE.c.sender_office == sender)
-            ids += connection.scalars(_newest(papers).where(*same))
+            ids += connection.scalars(_newest(document_types).where(*same))
         if ids:
             rows = connection.execute(_rows().where(PACKAGE.c.id.in_(ids)))
             found[name] = [_addressed(row) for row in rows]
@@ -170,11 +173,11 @@ def _by_sender(
 
 
 def _packages_like(
-    connection: sa.Connection, name: str, senders: Collection[str], papers: Collection[str]
+    connection: sa.Connection, name: str, senders: Collection[str], document_types: Collection[str]
 ) -> list[UUID]:
-    """Return packages of these senders by number and notation, or by a DocumentId that looks alike.
+    """Find the senders' packages by document number or by a variant DocumentId spelling.
 
-    Systems write the same Vietnamese letters in different ways: composed or not, đ or eth.
+    Systems encode the same Vietnamese letters in different ways: composed or decomposed, đ or eth.
     """
     composed = unicodedata.normalize("NFC", name)
     alike = {*spellings(composed), unicodedata.normalize("NFD", name)}
@@ -183,27 +186,27 @@ def _packages_like(
         named.append(PACKAGE.c.sign.in_(alike))
     if not named or not senders:
         return []
-    query = _newest(papers).where(sa.or_(*named), PACKAGE.c.sender_office.in_(list(senders)))
+    query = _newest(document_types).where(sa.or_(*named), PACKAGE.c.sender_office.in_(list(senders)))
     return list(connection.scalars(query))
 
 
-def _packages_named(connection: sa.Connection, name: str, papers: Collection[str]) -> list[UUID]:
-    """Return the packages with a DocumentId from any sender, or with an id given by the axis."""
+def _packages_named(connection: sa.Connection, name: str, document_types: Collection[str]) -> list[UUID]:
+    """Find the packages of any sender by DocumentId, package ID or delivery ID."""
     try:
         axis_id = UUID(name)
     except ValueError:
-        return list(connection.scalars(_newest(papers).where(PACKAGE.c.document_id == name)))
+        return list(connection.scalars(_newest(document_types).where(PACKAGE.c.document_id == name)))
     delivered = sa.select(DELIVERY.c.package_id).where(DELIVERY.c.id == axis_id)
     ids = sa.or_(PACKAGE.c.id == axis_id, PACKAGE.c.id.in_(delivered))
-    return list(connection.scalars(_newest(papers).where(ids))) or list(
-        connection.scalars(_newest(papers).where(PACKAGE.c.document_id == name))
+    return list(connection.scalars(_newest(document_types).where(ids))) or list(
+        connection.scalars(_newest(document_types).where(PACKAGE.c.document_id == name))
     )
 
 
-def _newest(papers: Collection[str]) -> sa.Select[tuple[UUID]]:
+def _newest(document_types: Collection[str]) -> sa.Select[tuple[UUID]]:
     return (
         sa.select(PACKAGE.c.id)
-        .where(PACKAGE.c.accepted, PACKAGE.c.kind.in_(list(papers)))
+        .where(PACKAGE.c.accepted, PACKAGE.c.kind.in_(list(document_types)))
         .order_by(PACKAGE.c.decided_at.desc())
         .limit(MOST_PACKAGES)
     )
@@ -228,7 +231,7 @@ def _addressed(row: Iterable[Any]) -> Addressed:
 def _told_apart(
     connection: sa.Connection, by_name: dict[str, list[Addressed]]
 ) -> dict[str, list[Addressed]]:
-    """Add the data that distinguishes packages, where several have the same name."""
+    """Add the data that distinguishes packages that share a document reference."""
     several = [
         delivery
         for deliveries in by_name.values()
@@ -259,7 +262,7 @@ def _told_apart(
 
 
 def _changed_by(connection: sa.Connection, package_ids: Collection[UUID]) -> dict[UUID, UUID]:
-    """Return for each update and replacement one package that it changed."""
+    """Map each update or replacement package to one package that it changed."""
     c = CHANGE_REQUEST.c
     query = sa.select(c.package_id, c.target_package_id).distinct()
     rows = connection.execute(
@@ -269,23 +272,23 @@ def _changed_by(connection: sa.Connection, package_ids: Collection[UUID]) -> dic
 
 
 def _attachments(connection: sa.Connection, package_ids: Collection[UUID]) -> dict[UUID, str]:
-    """Return the digests of the attachments of each package, joined in one text."""
+    """Return the attachment digests of each package, joined into one string."""
     found: dict[UUID, str] = {}
     for table in (LEDGER_INBOX, LEDGER_ENTRY):
         query = sa.select(table.c.package_id, table.c.opening).where(
             table.c.package_id.in_(package_ids), table.c.delivery_id.is_(None)
         )
         for row in connection.execute(query):
-            parts = _OPENING.decode(row.opening).get("parts")
-            if parts is not None:
-                found[row.package_id] = parts
+            digests = _OPENING.decode(row.opening).get("parts")
+            if digests is not None:
+                found[row.package_id] = digests
     return found
 
 
 def addressed_as_members(
     connection: sa.Connection, package_ids: Collection[UUID], groups: Collection[str]
 ) -> dict[str, set[UUID]]:
-    """Return by group the deliveries that offices received as members of the group."""
+    """Return, for each group, the deliveries that offices received as its members."""
     found: dict[str, set[UUID]] = {}
     for table in (LEDGER_INBOX, LEDGER_ENTRY):
         query = sa.select(table.c.delivery_id, table.c.leaf).where(
@@ -301,7 +304,7 @@ def addressed_as_members(
 
 
 def served_by_successors(connection: sa.Connection, package_id: UUID) -> set[UUID]:
-    """Return the deliveries of a package that went to another office than the addressed one."""
+    """Return the deliveries of a package that went to a successor of the addressed office."""
     return {
         row.delivery_id
         for table in (LEDGER_INBOX, LEDGER_ENTRY)

@@ -1,4 +1,4 @@
-"""Administrators, their commands, and commands that wait for approval by a second person."""
+"""Store administrator roles, admin actions and requests for second-person approval."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from axis.trust.roles import Role
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Act:
-    """A command that an administrator ran."""
+    """A record of a command that an administrator ran."""
 
     id: UUID
     at: datetime
@@ -30,7 +30,7 @@ class Act:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Request:
-    """A command that needs approval by a second person, with the answer if there is one."""
+    """A request for a second administrator to approve a command, with any decision."""
 
     id: UUID
     at: datetime
@@ -38,7 +38,7 @@ class Request:
     role: Role
     command: str
     arguments: Mapping[str, Any]
-    digest: bytes  #: SHA-256 that identifies the command, its arguments and the person
+    digest: bytes  #: SHA-256 that identifies the command, its arguments and the requester
     why: str | None
     answered_at: datetime | None = None
     answered_by: str | None = None
@@ -47,7 +47,7 @@ class Request:
 
 
 def roles_of_all(connection: sa.Connection) -> Mapping[str, Collection[Role]]:
-    """Return account → roles, for all accounts that have any."""
+    """Return the roles of every account that has at least one role."""
     query = sa.select(ADMINISTRATOR.c.account, ADMINISTRATOR.c.role).where(
         ADMINISTRATOR.c.taken_at.is_(None)
     )
@@ -60,16 +60,16 @@ def roles_of_all(connection: sa.Connection) -> Mapping[str, Collection[Role]]:
 def give_roles(
     connection: sa.Connection, account: str, roles: Collection[Role], *, by: str, now: datetime
 ) -> None:
-    """Set the roles of an account; other roles that it had are removed."""
+    """Replace the roles of an account with the given roles."""
     c = ADMINISTRATOR.c
-    has = roles_of_all(connection).get(account, set())
-    for role in sorted(set(has) - set(roles)):
+    current = roles_of_all(connection).get(account, set())
+    for role in sorted(set(current) - set(roles)):
         connection.execute(
             sa.update(ADMINISTRATOR)
             .where(c.account == account, c.role == role.value, c.taken_at.is_(None))
             .values(taken_at=now, taken_by=by)
         )
-    for role in sorted(set(roles) - set(has)):
+    for role in sorted(set(roles) - set(current)):
         row = {"account": account, "role": role.value, "given_at": now, "given_by": by}
         connection.execute(sa.insert(ADMINISTRATOR).values(row))
 
@@ -105,7 +105,10 @@ def add_request(connection: sa.Connection, request: Request) -> None:
 
 
 def requests_waiting(connection: sa.Connection, *, since: datetime) -> Sequence[Request]:
-    """Return unanswered requests, oldest first; those older than ``since`` have expired."""
+    """Return the pending approval requests made since ``since``, oldest first.
+
+    Older requests have expired.
+    """
     c = ADMIN_REQUEST.c
     query = sa.select(ADMIN_REQUEST).where(c.answered_at.is_(None), c.at >= since).order_by(c.at)
     return [_request(row) for row in connection.execute(query)]
@@ -114,7 +117,7 @@ def requests_waiting(connection: sa.Connection, *, since: datetime) -> Sequence[
 def request_of_digest(
     connection: sa.Connection, digest: bytes, *, since: datetime
 ) -> Request | None:
-    """Return the newest request with a digest that was neither used nor refused, locked."""
+    """Lock and return the newest unused, unrejected approval request with a digest."""
     c = ADMIN_REQUEST.c
     row = connection.execute(
         sa.select(ADMIN_REQUEST)
@@ -130,7 +133,7 @@ def request_of_digest(
 def answer_request(
     connection: sa.Connection, request_id: UUID, *, approved: bool, by: str, now: datetime
 ) -> None:
-    """Record the answer of the second person."""
+    """Record the second administrator's decision on an approval request."""
     connection.execute(
         sa.update(ADMIN_REQUEST)
         .where(ADMIN_REQUEST.c.id == request_id)

@@ -1,4 +1,4 @@
-"""Alarms, results of checks, silences, and the messages to operators."""
+"""Store alarms, health check results, silence rules and alert messages."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from axis.store.tables.operations import ALARM_CARE, ALERT_MESSAGE, ALERT_SILENC
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AlarmRecord:
-    """An alarm; its code leads to its text in the error catalogue."""
+    """A stored alarm, whose code refers to an entry in the error catalogue."""
 
     code: str
     subject: str
@@ -30,7 +30,7 @@ class AlarmRecord:
 
 
 def raise_alarm(connection: sa.Connection, refusal: Refusal, subject: str, *, at: datetime) -> None:
-    """Record a problem with a subject; if the alarm is active already, count the occurrence."""
+    """Raise an alarm for a subject, or count another occurrence if it is already active."""
     new = upsert(connection, ALARM).values(
         code=refusal.code,
         subject=subject[:512],
@@ -40,15 +40,15 @@ def raise_alarm(connection: sa.Connection, refusal: Refusal, subject: str, *, at
         times=1,
         ended_at=None,
     )
-    over = ALARM.c.ended_at.is_not(None)
+    has_ended = ALARM.c.ended_at.is_not(None)
     connection.execute(
         new.on_conflict_do_update(
             index_elements=["code", "subject"],
             set_={
                 "facts": new.excluded.facts,
-                "first_at": sa.case((over, new.excluded.first_at), else_=ALARM.c.first_at),
+                "first_at": sa.case((has_ended, new.excluded.first_at), else_=ALARM.c.first_at),
                 "last_at": new.excluded.last_at,
-                "times": sa.case((over, 1), else_=ALARM.c.times + 1),
+                "times": sa.case((has_ended, 1), else_=ALARM.c.times + 1),
                 "ended_at": None,
             },
         )
@@ -58,7 +58,7 @@ def raise_alarm(connection: sa.Connection, refusal: Refusal, subject: str, *, at
 def end_alarms(
     connection: sa.Connection, code: str, subjects: Collection[str], *, at: datetime
 ) -> None:
-    """Record that a problem with these subjects is over."""
+    """Mark the active alarms with a code and one of the given subjects as ended."""
     if subjects:
         connection.execute(
             sa.update(ALARM)
@@ -71,7 +71,7 @@ def end_alarms(
 
 
 def alarms(connection: sa.Connection, *, over: bool = False) -> list[AlarmRecord]:
-    """Return the active alarms, the newest first; with ``over``, also those that ended."""
+    """Return the active alarms, newest first; with ``over``, include ended alarms."""
     query = sa.select(ALARM).order_by(ALARM.c.last_at.desc(), ALARM.c.code, ALARM.c.subject)
     if not over:
         query = query.where(ALARM.c.ended_at.is_(None))
@@ -95,11 +95,11 @@ class CheckResult:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Care:
-    """Who was notified of an alarm, and who acknowledged it."""
+    """The notification and acknowledgement state of an alarm."""
 
     code: str
     subject: str
-    first_at: datetime  #: of the occurrence that this is about
+    first_at: datetime  #: the start of the alarm occurrence that this state belongs to
     told_at: datetime | None = None
     told: int = 0
     escalated_at: datetime | None = None
@@ -123,7 +123,7 @@ class Silence:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Message:
-    """An alert message to one receiver."""
+    """An alert message to one recipient."""
 
     id: UUID
     channel: str
@@ -138,7 +138,7 @@ class Message:
 
 
 def save_check_results(connection: sa.Connection, results: Iterable[CheckResult]) -> None:
-    """Record the results of checks; replace earlier ones."""
+    """Save health check results, replacing the earlier results of the same checks."""
     rows = [_values(result) for result in results]
     if rows:
         names = [row["name"] for row in rows]
@@ -153,25 +153,25 @@ def check_results(connection: sa.Connection) -> list[CheckResult]:
 
 
 def cares(connection: sa.Connection) -> Mapping[tuple[str, str], Care]:
-    """Return notifications and acknowledgements of alarms, by code and subject."""
+    """Return the notification state of all alarms, keyed by code and subject."""
     return {
         (row.code, row.subject): Care(**row._asdict())
         for row in connection.execute(sa.select(ALARM_CARE))
     }
 
 
-def save_care(connection: sa.Connection, care: Care) -> None:
-    """Record who was notified of an alarm, and who acknowledged it."""
+def save_care(connection: sa.Connection, state: Care) -> None:
+    """Save the notification and acknowledgement state of an alarm."""
     connection.execute(
         sa.delete(ALARM_CARE).where(
-            ALARM_CARE.c.code == care.code, ALARM_CARE.c.subject == care.subject
+            ALARM_CARE.c.code == state.code, ALARM_CARE.c.subject == state.subject
         )
     )
-    connection.execute(sa.insert(ALARM_CARE).values(**_values(care)))
+    connection.execute(sa.insert(ALARM_CARE).values(**_values(state)))
 
 
 def forget_cares(connection: sa.Connection, keys: Collection[tuple[str, str]]) -> None:
-    """Delete the records about alarms that are over, once receivers were notified of that."""
+    """Delete the notification state of ended alarms, after recipients were notified."""
     for code, subject in keys:
         connection.execute(
             sa.delete(ALARM_CARE).where(ALARM_CARE.c.code == code, ALARM_CARE.c.subject == subject)
@@ -179,12 +179,12 @@ def forget_cares(connection: sa.Connection, keys: Collection[tuple[str, str]]) -
 
 
 def add_silence(connection: sa.Connection, silence: Silence) -> None:
-    """Add a silence."""
+    """Insert a rule that silences alerts."""
     connection.execute(sa.insert(ALERT_SILENCE).values(**_values(silence)))
 
 
 def silences(connection: sa.Connection, *, at: datetime) -> list[Silence]:
-    """Return the silences that are active at a time, sorted by their end."""
+    """Return the silence rules that are active at a given time, sorted by end time."""
     query = (
         sa.select(ALERT_SILENCE)
         .where(ALERT_SILENCE.c.until > at)
@@ -194,17 +194,17 @@ def silences(connection: sa.Connection, *, at: datetime) -> list[Silence]:
 
 
 def end_silence(connection: sa.Connection, silence_id: UUID, *, at: datetime) -> bool:
-    """End an active silence; return whether there was one."""
-    done = connection.execute(
+    """End an active silence rule and return whether it existed."""
+    result = connection.execute(
         sa.update(ALERT_SILENCE)
         .where(ALERT_SILENCE.c.id == silence_id, ALERT_SILENCE.c.until > at)
         .values(until=at)
     )
-    return done.rowcount == 1
+    return result.rowcount == 1
 
 
 def add_messages(connection: sa.Connection, messages: Iterable[Message]) -> None:
-    """Insert messages; existing ones stay as they are."""
+    """Insert alert messages, skipping messages that already exist."""
     rows = [_values(message) for message in messages]
     if not rows:
         return
@@ -215,7 +215,7 @@ def add_messages(connection: sa.Connection, messages: Iterable[Message]) -> None
 def claim_messages(
     connection: sa.Connection, *, now: datetime, until: datetime, limit: int
 ) -> list[Message]:
-    """Claim due messages, so that no other process claims them before ``until``."""
+    """Claim due alert messages, so that no other process claims them before ``until``."""
     query = (
         sa.select(ALERT_MESSAGE)
         .where(ALERT_MESSAGE.c.due_at <= now)
@@ -234,7 +234,7 @@ def claim_messages(
 
 
 def mark_sent(connection: sa.Connection, message_id: UUID, *, at: datetime, answer: str) -> None:
-    """Record that a message was delivered."""
+    """Record that an alert message was delivered."""
     connection.execute(
         sa.update(ALERT_MESSAGE)
         .where(ALERT_MESSAGE.c.id == message_id)
@@ -243,7 +243,7 @@ def mark_sent(connection: sa.Connection, message_id: UUID, *, at: datetime, answ
 
 
 def mark_unsent(connection: sa.Connection, message_id: UUID, *, due: datetime, answer: str) -> None:
-    """Record that a message was not delivered, and when it is tried again."""
+    """Record that an alert message was not delivered, and schedule its retry."""
     connection.execute(
         sa.update(ALERT_MESSAGE)
         .where(ALERT_MESSAGE.c.id == message_id, ALERT_MESSAGE.c.sent_at.is_(None))
@@ -252,13 +252,13 @@ def mark_unsent(connection: sa.Connection, message_id: UUID, *, due: datetime, a
 
 
 def messages(connection: sa.Connection, *, limit: int = 100) -> list[Message]:
-    """Return messages, the newest first."""
+    """Return the alert messages, newest first."""
     query = sa.select(ALERT_MESSAGE).order_by(ALERT_MESSAGE.c.made_at.desc(), ALERT_MESSAGE.c.id)
     return [Message(**row._asdict()) for row in connection.execute(query.limit(limit))]
 
 
 def waiting_messages(connection: sa.Connection) -> int:
-    """Return the number of messages that were not sent yet."""
+    """Return the number of alert messages that have not been sent yet."""
     query = sa.select(sa.func.count()).where(ALERT_MESSAGE.c.due_at.is_not(None))
     return int(connection.scalar(query) or 0)
 

@@ -1,7 +1,7 @@
-"""Which offices were asked to do something by messages of a type, by when, and what they answered.
+"""Query the tasks that messages assign to offices, with their due dates and answers.
 
-The due date is in the message that asks, or in the latest extension by the same sender. The rules
-of the message type say what counts as done.
+The due date comes from the requesting message, or from the latest extension by the same sender. The
+rules of the message type define when a task is complete.
 """
 
 from __future__ import annotations
@@ -23,37 +23,37 @@ from axis.store.tables.types import MESSAGE, STORY
 from axis.store.types import roles
 
 COMPLETED: Final = "06"
-#: Keys in one statement at most.
+#: The maximum number of keys in one statement.
 _CHUNK: Final = 1000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Assignment:
-    """A request to one office, and its answer."""
+    """A task assigned to one office, with its due date and answer."""
 
     story: str  #: key of the case that the request belongs to
     office_id: str
     address: str
     delivery_id: UUID
     package_id: UUID
-    sender_office: str  #: who asks
+    sender_office: str  #: the requesting office
     state: State
     asked_at: datetime
     due_at: datetime | None  #: after extensions
     asked_due_at: datetime | None = None  #: before extensions
-    answered_at: datetime | None = None  #: when it was done, by the rules of the type
-    revision: int | None = None  #: of the last answer
+    answered_at: datetime | None = None  #: the completion time, by the rules of the type
+    revision: int | None = None  #: the revision of the last answer
     documents: int = 0  #: documents from this office that belong to the same case
 
 
 def assignments(
     connection: sa.Connection, rules: Rules, keys: Collection[str], *, as_of: datetime | None = None
 ) -> list[Assignment]:
-    """Return the requests of some cases with their answers, sorted by case and office code.
+    """Return the assignments of the given cases, sorted by case and office code.
 
     Args:
         connection: the transaction.
-        rules: the rules of the message type, which must define a league.
+        rules: the rules of the message type, which must define a ranking (``league``).
         keys: the keys of the cases.
         as_of: ignore everything after this time; None: ignore nothing.
     """
@@ -91,7 +91,7 @@ def stories_due(
 
 
 def stories_open(connection: sa.Connection, rules: Rules, *, most: int) -> list[str]:
-    """Return the keys of the newest cases of a type that contain a request, at most ``most``."""
+    """Return the keys of the newest ``most`` cases of a type that contain a request."""
     assert rules.league is not None  # noqa: S101  callers look for one
     query = (
         sa.select(STORY.c.key, sa.func.max(PACKAGE.c.decided_at).label("last"))
@@ -112,7 +112,7 @@ def stories_open(connection: sa.Connection, rules: Rules, *, most: int) -> list[
 def due_between(
     connection: sa.Connection, rules: Rules, *, since: datetime, until: datetime, as_of: datetime
 ) -> list[Assignment]:
-    """Return the requests that are due after ``since``, up to ``until``.
+    """Return the assignments that are due after ``since``, up to ``until``.
 
     If the type has no rules for requests and answers, every message with a due date is a request to
     all of its receivers.
@@ -130,38 +130,38 @@ def due_between(
 
 
 class _Chunk:
-    """Reads the requests of at most :data:`_CHUNK` cases of a type."""
+    """A reader of the assignments for one batch of cases of a message type."""
 
     def __init__(
         self,
         connection: sa.Connection,
         rules: Rules,
-        league: League,
+        ranking: League,
         keys: Sequence[str],
         as_of: datetime | None,
     ) -> None:
         self._connection = connection
         self._rules = rules
-        self._league = league
+        self._league = ranking
         self._here = sa.and_(STORY.c.type == rules.type, STORY.c.key.in_(keys))
         self._as_of = as_of
 
     def assignments(self) -> list[Assignment]:
-        given = self._given()
+        extensions = self._given()
         answers, documents = self._answers(), self._documents()
         rows = self._asks()
         completed = _completed(self._connection, rows, self._as_of)
         offices = {row.office_id for row in rows}
-        goes_on = successors_of(self._connection, offices, at=self._as_of)
+        successors = successors_of(self._connection, offices, at=self._as_of)
         found: dict[tuple[str, str], Assignment] = {}
         for row in rows:  # if an office was asked again, the last request counts
             key = (row.key, row.office_id)
             # The successor of an office that merged answers in its place.
-            successor = (row.key, goes_on.get(row.office_id, row.office_id))
+            successor = (row.key, successors.get(row.office_id, row.office_id))
             answer = answers.get(key) or answers.get(successor)
-            moved = [
+            extended = [
                 due
-                for at, by, due in (*given.get(key, ()), *given.get(successor, ()))
+                for at, by, due in (*extensions.get(key, ()), *extensions.get(successor, ()))
                 if by == row.sender_office and at >= row.routed_at and due
             ]
             found[key] = Assignment(
@@ -173,7 +173,7 @@ class _Chunk:
                 sender_office=row.sender_office,
                 state=State(row.state),
                 asked_at=row.routed_at,
-                due_at=moved[-1] if moved else row.due_at,
+                due_at=extended[-1] if extended else row.due_at,
                 asked_due_at=row.due_at,
                 answered_at=_done(self._rules, row, answer, completed.get(row.id), self._as_of),
                 revision=answer[1] if answer else None,
@@ -205,7 +205,7 @@ class _Chunk:
         return self._connection.execute(query).all()
 
     def _given(self) -> dict[tuple[str, str], list[tuple[datetime, str, datetime | None]]]:
-        """Return by case and office the extensions: when, by whom, and the new due date."""
+        """Return the time, sender and new due date of deadline extensions, by case and office."""
         found: dict[tuple[str, str], list[tuple[datetime, str, datetime | None]]]
         found = defaultdict(list)
         if self._league.extend is None:
@@ -225,12 +225,12 @@ class _Chunk:
             .order_by(DELIVERY.c.routed_at)
         )
         for row in self._connection.execute(query):
-            said = (row.routed_at, row.sender_office, row.due_at)
-            found[row.key, row.office_id].append(said)
+            extension = (row.routed_at, row.sender_office, row.due_at)
+            found[row.key, row.office_id].append(extension)
         return found
 
     def _answers(self) -> dict[tuple[str, str], tuple[datetime, int | None]]:
-        """Return by case and office the time of the first answer and the last revision."""
+        """Return the time of the first answer and the last revision, by case and office."""
         query = (
             sa.select(
                 STORY.c.key, PACKAGE.c.sender_office, PACKAGE.c.decided_at, MESSAGE.c.revision
@@ -265,7 +265,7 @@ class _Chunk:
 def _received(
     connection: sa.Connection, rules: Rules, since: datetime, until: datetime, as_of: datetime
 ) -> Iterator[Assignment]:
-    """Yield the deliveries of messages with a due date, for types without answer messages."""
+    """Yield assignments for the deliveries of message types that have no answer messages."""
     at = MESSAGE.c.due_at
     query = (
         sa.select(
@@ -305,7 +305,7 @@ def _received(
 def _completed(
     connection: sa.Connection, rows: Sequence[Any], as_of: datetime | None
 ) -> dict[UUID, datetime]:
-    """Return delivery id → time of the status 06 (completed)."""
+    """Map each delivery ID to the time of its first status 06 (completed)."""
     found: dict[UUID, datetime] = {}
     packages = sorted({row.package_id for row in rows})
     at = PACKAGE.c.decided_at
@@ -329,14 +329,14 @@ def _done(
     completed_at: datetime | None,
     as_of: datetime | None,
 ) -> datetime | None:
-    """Return when a request was done, by the rules of the type; None if it is not done yet."""
+    """Return the completion time of an assignment under the type's rules, or None."""
     answered_at = answer[0] if answer else None
     match rules.deadline.done if rules.deadline else "answered":
         case "confirmed":
             at: datetime | None = row.confirmed_at
             return None if at is None or (as_of is not None and at > as_of) else at
         case "completed":
-            known = [instant for instant in (answered_at, completed_at) if instant is not None]
+            known = [timestamp for timestamp in (answered_at, completed_at) if timestamp is not None]
             return min(known, default=None)
         case _:
             return answered_at

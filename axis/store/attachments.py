@@ -1,4 +1,4 @@
-"""The attachments of accepted packages, their signature reports, and blocked files."""
+"""Store the attachments of accepted packages, their signature reports and blocked files."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ class DueCheck:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StoredReport:
-    """A signature report; its id is the SHA-256 of its stored JSON."""
+    """A stored signature report, identified by the SHA-256 of its JSON."""
 
     id: bytes
     report: SignatureReport
@@ -101,7 +101,7 @@ def add_attachments(connection: sa.Connection, new: NewRows) -> None:
 def add_archive_members(
     connection: sa.Connection, attachments: Iterable[ScreenedAttachment]
 ) -> None:
-    """Record which files the archives contain."""
+    """Record the digests of the files inside archive attachments."""
     pairs = sorted({(member, item.sha256) for item in attachments for member in item.members})
     if pairs:
         rows = [{"digest": member, "archive_digest": archive} for member, archive in pairs]
@@ -111,7 +111,7 @@ def add_archive_members(
 def list_attachments(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, list[AttachmentReport]]:
-    """Return the attachments with their current results, for the packages that have some."""
+    """Return the attachments of the given packages with their current check results."""
     query = (
         sa.select(PACKAGE_ATTACHMENT, SIGNATURE_REPORT.c.report)
         .outerjoin(SIGNATURE_REPORT, SIGNATURE_REPORT.c.id == _ATTACHMENT.report_id)
@@ -133,7 +133,7 @@ def list_attachments(
 
 
 def filter_quarantined(connection: sa.Connection, delivery_ids: Collection[UUID]) -> list[UUID]:
-    """Return those of the deliveries whose packages have a quarantined attachment."""
+    """Return the given deliveries whose packages have a quarantined attachment."""
     ids = list(delivery_ids)
     has_one = sa.exists().where(
         _ATTACHMENT.package_id == DELIVERY.c.package_id, _ATTACHMENT.quarantined
@@ -156,7 +156,7 @@ def find_upgrade_time(connection: sa.Connection) -> datetime | None:
 
 
 def find_due_check(connection: sa.Connection, *, now: datetime) -> DueCheck | None:
-    """Return the attachment whose check has been due the longest."""
+    """Return the attachment whose signature check is most overdue."""
     query = (
         sa.select(
             *(_ATTACHMENT.package_id, _ATTACHMENT.position, _ATTACHMENT.content_id),
@@ -176,7 +176,7 @@ def find_due_check(connection: sa.Connection, *, now: datetime) -> DueCheck | No
 def schedule_check(
     connection: sa.Connection, check: DueCheck, report_id: bytes | None, due_at: datetime | None
 ) -> bool:
-    """Set the report of an attachment and its next check; return whether the report changed."""
+    """Set an attachment's report and next check time; return whether the report changed."""
     result = connection.execute(
         sa.update(PACKAGE_ATTACHMENT)
         .where(_ATTACHMENT.package_id == check.package_id, _ATTACHMENT.position == check.position)
@@ -187,7 +187,7 @@ def schedule_check(
 
 
 def find_latest_report(connection: sa.Connection, sha256: bytes) -> StoredReport | None:
-    """Return the latest report about a file."""
+    """Return the latest signature report for a file."""
     row = connection.execute(
         sa.select(SIGNATURE_REPORT.c.id, SIGNATURE_REPORT.c.report)
         .where(SIGNATURE_REPORT.c.digest == sha256)
@@ -207,7 +207,7 @@ def add_report(
     report: SignatureReport,
     evidence: Mapping[str, tuple[str, bytes]],
 ) -> StoredReport:
-    """Save a report about a file, and those of its certificates and CRLs that are new."""
+    """Save a signature report for a file, with any new certificates and CRLs that it uses."""
     encoded = msgspec.json.encode({"sha256": sha256.hex(), **msgspec.structs.asdict(report)})
     report_id = hashlib.sha256(encoded).digest()
     connection.execute(
@@ -227,7 +227,7 @@ def add_report(
 
 
 def read_report_files(connection: sa.Connection, report_ids: Collection[bytes]) -> dict[str, bytes]:
-    """Return reports and the data that they rely on, as files named by their SHA-256."""
+    """Return signature reports and their evidence as files named by their SHA-256."""
     files: dict[str, bytes] = {}
     used: set[bytes] = set()
     query = sa.select(SIGNATURE_REPORT).where(SIGNATURE_REPORT.c.id.in_(report_ids))
@@ -271,7 +271,7 @@ def count_signature_statuses(
 
 
 def find_oldest_unchecked(connection: sa.Connection) -> datetime | None:
-    """Return since when the oldest attachment has been due for its check."""
+    """Return the earliest due time among the scheduled attachment checks."""
     due = _ATTACHMENT.check_due_at
     return connection.scalar(sa.select(due).where(due.is_not(None)).order_by(due).limit(1))
 
@@ -284,7 +284,7 @@ def _decode(encoded: bytes | None) -> SignatureReport | None:
 
 
 def add_block(connection: sa.Connection, block: FileBlock) -> None:
-    """Block a file, and make the relays reload the list."""
+    """Add a file to the blocklist and make the relays reload the list."""
     raise_registry_version(connection)
     values = {"at": block.at, "who": block.who, "why": block.why}
     new = upsert(connection, BLOCKED_FILE).values(digest=block.sha256, **values)
@@ -292,14 +292,14 @@ def add_block(connection: sa.Connection, block: FileBlock) -> None:
 
 
 def remove_block(connection: sa.Connection, sha256: bytes) -> bool:
-    """Remove a file from the list; return whether it was blocked."""
+    """Remove a file from the blocklist and return whether it was blocked."""
     raise_registry_version(connection)
     delete = sa.delete(BLOCKED_FILE).where(BLOCKED_FILE.c.digest == sha256)
     return bool(connection.execute(delete).rowcount)
 
 
 def list_blocks(connection: sa.Connection, *, since: datetime | None = None) -> list[FileBlock]:
-    """Return the blocked files, the oldest block first."""
+    """Return the blocked files, oldest first."""
     query = sa.select(BLOCKED_FILE).order_by(BLOCKED_FILE.c.at)
     if since is not None:
         query = query.where(BLOCKED_FILE.c.at >= since)
@@ -328,7 +328,7 @@ def mark_blocked(connection: sa.Connection, sha256: bytes, *, again: bool) -> se
 
 
 def find_older_packages_with(connection: sa.Connection, sha256: bytes) -> dict[UUID, int]:
-    """Return the packages from before the upgrade that have a file attached, with its position.
+    """Return the pre-upgrade packages that contain a file, with the file's position.
 
     Only their ledger entries name their attachments, so this reads the whole ledger.
     """
@@ -349,9 +349,9 @@ def find_older_packages_with(connection: sa.Connection, sha256: bytes) -> dict[U
             )
         )
         for package_id, opening in connection.execute(query):
-            parts = msgspec.json.decode(opening).get("parts", "").split(",")
-            if name in parts:
-                found[package_id] = parts.index(name)
+            digests = msgspec.json.decode(opening).get("parts", "").split(",")
+            if name in digests:
+                found[package_id] = digests.index(name)
     return found
 
 

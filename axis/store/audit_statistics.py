@@ -1,4 +1,4 @@
-"""Counts packages and deliveries for the auditor's report."""
+"""Count packages and deliveries for the audit report."""
 
 from __future__ import annotations
 
@@ -11,26 +11,26 @@ import sqlalchemy as sa
 
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 
-#: A working day ends by the clock of Vietnam, which has one offset all year.
+#: Days are counted in Vietnamese time, which has the same UTC offset all year.
 LOCAL = timezone(timedelta(hours=7))
 FINISHED = "06"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Figures:
-    """What happened in a period."""
+    """Package and delivery statistics for an audit period."""
 
     days: Mapping[date, tuple[int, int]]  #: accepted and refused packages by local day
-    refusals: Mapping[str, int]  #: by code
-    weak: Mapping[str, int]  #: accepted with a weak signature, by why
+    refusals: Mapping[str, int]  #: refused packages by error code
+    weak: Mapping[str, int]  #: packages accepted with a weak signature, by reason
     deliveries: Mapping[str, int]  #: by state
-    held: Mapping[str, int]  #: held deliveries, by why
+    held: Mapping[str, int]  #: held deliveries, by reason
     due_kept: int  #: documents with a deadline that were finished in time
-    due_missed: int  #: finished late, or not finished and past it
+    due_missed: int  #: documents that were finished late, or are unfinished and overdue
 
 
 def figures(connection: sa.Connection, begin: datetime, end: datetime, now: datetime) -> Figures:
-    """Return the figures of packages decided from ``begin`` to before ``end``."""
+    """Return statistics on the packages validated from ``begin`` to before ``end``."""
     period = sa.and_(PACKAGE.c.decided_at >= begin, PACKAGE.c.decided_at < end)
     days: dict[date, tuple[int, int]] = {}
     refusals: Counter[str] = Counter()
@@ -87,5 +87,5 @@ def figures(connection: sa.Connection, begin: datetime, end: datetime, now: date
 
 
 def midnight(day: date) -> datetime:
-    """Return the instant at which a local day begins."""
+    """Return the time at which a local day begins."""
     return datetime.combine(day, time(), LOCAL)

@@ -1,4 +1,4 @@
-"""Inserts rows of several tables at once: on PostgreSQL few by one statement, many by COPY."""
+"""Insert and update rows in bulk, using a single statement or COPY on PostgreSQL."""
 
 from __future__ import annotations
 
@@ -42,10 +42,10 @@ def insert_rows(
 
 @contextmanager
 def _cursor(connection: sa.Connection, statement: str) -> Iterator[Any]:
-    """Yield a cursor of the driver for a statement; its errors are raised as SQLAlchemy's.
+    """Yield a raw driver cursor, and translate its errors into SQLAlchemy exceptions.
 
-    Parameters are ``$1``, ``$2`` …: with more than 50 of its own, the driver parses the text anew
-    each time.
+    Parameters are written ``$1``, ``$2`` and so on. With more than 50 of its own placeholders, the
+    driver would parse the statement again each time.
     """
     from psycopg import RawCursor
 
@@ -86,7 +86,7 @@ def driver_types(table: sa.Table, names: Sequence[str]) -> Mapping[str, str]:
 
 
 def driver_errors() -> type[Exception]:
-    """Return the root of the PostgreSQL driver's errors."""
+    """Return the base class of the PostgreSQL driver's exceptions."""
     import psycopg
 
     return psycopg.Error
@@ -97,27 +97,27 @@ class NewRows(NamedTuple):
 
     table: str
     columns: Mapping[str, str]  #: name → PostgreSQL type
-    rows: Sequence[Sequence[Any]]  #: values in the order of the columns, of the driver's own types
+    rows: Sequence[Sequence[Any]]  #: values in column order, in the driver's types
 
 
-#: Up to so many rows are inserted by one statement. It takes less time than COPY, which
-#: needs two round trips for each table, and pays only for many rows.
+#: Up to this many rows are inserted with one statement. That is faster than COPY, which needs two
+#: round trips for each table and pays off only for many rows.
 FEW: Final = 32
 
 
 def insert_together(connection: sa.Connection, new: Sequence[NewRows]) -> None:
-    """Insert rows into several tables on PostgreSQL, in the caller's transaction and this order.
+    """Insert rows into several PostgreSQL tables, in order, in the caller's transaction.
 
     Raises:
         sqlalchemy.exc.IntegrityError: a row exists already; the transaction must be rolled back.
     """
-    new = [part for part in new if part.rows]
-    if sum(len(part.rows) for part in new) > FEW:
-        for part in new:
-            _copy_rows(connection, part)
+    new = [batch for batch in new if batch.rows]
+    if sum(len(batch.rows) for batch in new) > FEW:
+        for batch in new:
+            _copy_rows(connection, batch)
     elif new:
-        tables = tuple((part.table, tuple(part.columns.items()), len(part.rows)) for part in new)
-        values = tuple(value for part in new for row in part.rows for value in row)
+        tables = tuple((batch.table, tuple(batch.columns.items()), len(batch.rows)) for batch in new)
+        values = tuple(value for batch in new for row in batch.rows for value in row)
         statement = _inserts(tables)
         with _cursor(connection, statement) as cursor:
             cursor.execute(statement, values)
@@ -125,7 +125,7 @@ def insert_together(connection: sa.Connection, new: Sequence[NewRows]) -> None:
 
 @lru_cache(maxsize=256)
 def _inserts(tables: Sequence[tuple[str, Sequence[tuple[str, str]], int]]) -> str:
-    """Return one statement that inserts so many rows into each of the tables."""
+    """Build one statement that inserts a given number of rows into each of several tables."""
     inserts, numbers = [], itertools.count(1)
     for table, columns, count in tables:
         names = ", ".join(name for name, _ in columns)
@@ -138,7 +138,7 @@ def _inserts(tables: Sequence[tuple[str, Sequence[tuple[str, str]], int]]) -> st
 
 
 def _copy_rows(connection: sa.Connection, new: NewRows) -> None:
-    """Insert many rows by binary COPY; the types save the driver from choosing one each time."""
+    """Insert many rows with binary COPY, using fixed column types for speed."""
     statement = f"copy {new.table} ({', '.join(new.columns)}) from stdin (format binary)"
     types = ["text" if kind == "json" else kind for kind in new.columns.values()]
     with _cursor(connection, statement) as cursor, cursor.copy(statement) as copy:
@@ -148,8 +148,8 @@ def _copy_rows(connection: sa.Connection, new: NewRows) -> None:
 
 
 def upsert(connection: sa.Connection, table: sa.Table) -> Any:
-    """Return an insert that can say what happens to rows that exist: ``on_conflict_do_…``."""
-    # Each dialect is loaded only where it is used: that of PostgreSQL brings all its drivers.
+    """Return a dialect-specific INSERT statement that supports ``ON CONFLICT`` clauses."""
+    # Import each dialect only when needed, because the PostgreSQL dialect loads all its drivers.
     if connection.dialect.name == "sqlite":
         from sqlalchemy.dialects import sqlite
 
@@ -160,7 +160,7 @@ def upsert(connection: sa.Connection, table: sa.Table) -> Any:
 
 
 def is_postgresql(connection: sa.Connection) -> bool:
-    """Tell whether the database supports these statements."""
+    """Return whether the connection is to a PostgreSQL database."""
     return connection.dialect.name == "postgresql"
 
 
@@ -172,13 +172,13 @@ def rows_among(
 
 
 def among(table: sa.Table, columns: Sequence[str], *, locked: bool) -> str:
-    """Return the statement that selects rows by ``id``, with locks always taken in one order."""
+    """Build the SQL that selects rows by ``id``, optionally locking them in a fixed order."""
     ending = " order by id for update" if locked else ""
     return f"select {', '.join(columns)} from {table.name} where id = any(%b::uuid[]){ending}"  # noqa: S608  constants only
 
 
 def change(table: sa.Table, columns: dict[str, str]) -> str:
-    """Return the statement that updates rows by ``id``.
+    """Build the SQL that updates many rows by ``id``.
 
     Its parameters are an array of ids, then one array for each column.
 
@@ -194,8 +194,8 @@ def change(table: sa.Table, columns: dict[str, str]) -> str:
     )
 
 
-#: Marks deliveries whose notices are in RabbitMQ, except those that are locked or were fetched.
-#: ``is not distinct from`` keeps the planner from reading the index of all open deliveries.
+#: Marks deliveries whose notices are in RabbitMQ, skipping locked and fetched deliveries. ``is not
+#: distinct from`` keeps the planner from reading the index of all open deliveries.
 MARK_OFFERED: Final = """
 update delivery set offered_at = %b::timestamptz where id in (
   select id from delivery

@@ -21,14 +21,17 @@ class SignedCheckpoint(NamedTuple):
 
 
 def add_checkpoint(connection: sa.Connection, checkpoint: SignedCheckpoint) -> None:
-    """Record a checkpoint; the caller holds the notary's row (``ledger.demand_epoch``)."""
+    """Insert a signed ledger checkpoint.
+
+    The caller must hold the lock on the notary's row (``ledger.demand_epoch``).
+    """
     connection.execute(sa.insert(LEDGER_CHECKPOINT).values(**checkpoint._asdict()))
 
 
 def last_checkpoint(
     connection: sa.Connection, log: int, *, below: int | None = None
 ) -> SignedCheckpoint | None:
-    """Return the largest checkpoint of a log, or the largest of at most ``below`` entries."""
+    """Return the latest checkpoint of a log, optionally with at most ``below`` entries."""
     query = sa.select(LEDGER_CHECKPOINT).where(LEDGER_CHECKPOINT.c.log == log)
     if below is not None:
         query = query.where(LEDGER_CHECKPOINT.c.size <= below)
@@ -39,7 +42,7 @@ def last_checkpoint(
 def first_checkpoint_above(
     connection: sa.Connection, log: int, size: int
 ) -> SignedCheckpoint | None:
-    """Return the smallest checkpoint with more than ``size`` entries; None where none is yet."""
+    """Return the first checkpoint with more than ``size`` entries, or None."""
     row = connection.execute(
         sa.select(LEDGER_CHECKPOINT)
         .where(LEDGER_CHECKPOINT.c.log == log, LEDGER_CHECKPOINT.c.size > size)
@@ -50,7 +53,7 @@ def first_checkpoint_above(
 
 
 def checkpoints_of(connection: sa.Connection, log: int) -> list[SignedCheckpoint]:
-    """Return all checkpoints of a log, by size."""
+    """Return all checkpoints of a log, sorted by size."""
     rows = connection.execute(
         sa.select(LEDGER_CHECKPOINT)
         .where(LEDGER_CHECKPOINT.c.log == log)
@@ -60,7 +63,7 @@ def checkpoints_of(connection: sa.Connection, log: int) -> list[SignedCheckpoint
 
 
 class Timestamp(NamedTuple):
-    """The answer of a time-stamping authority to a checkpoint, or the reason why there is none."""
+    """The token that a time-stamping authority issued for a checkpoint, or the failure."""
 
     log: int
     size: int
@@ -70,14 +73,14 @@ class Timestamp(NamedTuple):
 
 
 def add_timestamp(connection: sa.Connection, timestamp: Timestamp) -> None:
-    """Record a timestamp, or a failed request for one."""
+    """Record the successful or failed result of a timestamp request."""
     connection.execute(sa.insert(LEDGER_TIMESTAMP).values(**timestamp._asdict()))
 
 
 def last_timestamp(
     connection: sa.Connection, log: int, *, only_tokens: bool = False
 ) -> Timestamp | None:
-    """Return the result of the last request, or with ``only_tokens`` the last token."""
+    """Return the result of the last timestamp request; ``only_tokens`` skips failures."""
     query = sa.select(LEDGER_TIMESTAMP).where(LEDGER_TIMESTAMP.c.log == log)
     if only_tokens:
         query = query.where(LEDGER_TIMESTAMP.c.token.is_not(None))
@@ -87,7 +90,7 @@ def last_timestamp(
 
 
 def timestamp_covering(connection: sa.Connection, log: int, leaf_index: int) -> Timestamp | None:
-    """Return the earliest token for a checkpoint that includes an entry."""
+    """Return the earliest timestamp token for a checkpoint that includes a ledger entry."""
     return _timestamp(
         connection.execute(
             sa.select(LEDGER_TIMESTAMP)
@@ -120,7 +123,7 @@ class Cosignature(NamedTuple):
 
 
 def add_cosignature(connection: sa.Connection, cosignature: Cosignature) -> None:
-    """Record a cosignature."""
+    """Insert a witness's cosignature of a checkpoint."""
     connection.execute(sa.insert(LEDGER_COSIGNATURE).values(**cosignature._asdict()))
 
 
@@ -158,7 +161,7 @@ def last_cosigned(connection: sa.Connection, log: int, *, at_least: int) -> Sign
 
 
 def note_of(connection: sa.Connection, checkpoint: SignedCheckpoint) -> str:
-    """Return a checkpoint's note with the lines of all witnesses that cosigned it."""
+    """Return a checkpoint's signed note with the signature lines of all its witnesses."""
     lines = cosignatures_of(connection, checkpoint.log, checkpoint.size)
     return checkpoint.note + "".join(f"{cosignature.line}\n" for cosignature in lines)
 

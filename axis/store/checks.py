@@ -1,4 +1,4 @@
-"""Queries for ``axis doctor`` and the alerts; all are fast and change nothing."""
+"""Fast, read-only queries for ``axis doctor`` and the alerts."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from axis.structs import ready
 
 
 class Server(NamedTuple):
-    """Facts about a PostgreSQL server."""
+    """The version, connection usage and settings of a PostgreSQL server."""
 
     version: int  #: such as 150010
     shown: str
@@ -33,7 +33,7 @@ class Server(NamedTuple):
 
 
 def server_of(connection: sa.Connection) -> Server | None:
-    """Return facts about the server; None for SQLite."""
+    """Return information about the PostgreSQL server, or None for SQLite."""
     if connection.dialect.name != "postgresql":
         return None
     row = connection.execute(
@@ -52,14 +52,14 @@ def server_of(connection: sa.Connection) -> Server | None:
 
 
 def time_of(connection: sa.Connection) -> datetime | None:
-    """Return the time of the server's clock; None for SQLite, which has no server."""
+    """Return the current time on the database server, or None for SQLite."""
     if connection.dialect.name != "postgresql":
         return None
     at: datetime | None = connection.scalar(sa.text("select clock_timestamp()"))
     return at
 
 
-#: Role → table → the rights that it must have; it must have no others on these tables.
+#: Role → table → the required privileges. A role must have no others on these tables.
 RIGHTS: Final[Mapping[str, Mapping[str, frozenset[str]]]] = {
     "axis_worker": {
         "ledger_inbox": frozenset({"SELECT", "INSERT"}),
@@ -78,12 +78,12 @@ RIGHTS: Final[Mapping[str, Mapping[str, frozenset[str]]]] = {
         "delivery": frozenset({"SELECT"}),
     },
 }
-#: Rights that no role may have unless they are listed above.
+#: Privileges that no role may have unless they are listed above.
 _CHANGES: Final = ("INSERT", "UPDATE", "DELETE", "TRUNCATE")
 
 
 class RightGap(NamedTuple):
-    """A right that a role lacks, or has and must not have."""
+    """A privilege that a database role lacks, or has but must not have."""
 
     role: str
     table: str
@@ -92,34 +92,34 @@ class RightGap(NamedTuple):
 
 
 def right_gaps(connection: sa.Connection) -> list[RightGap] | None:
-    """Return missing and excess rights of the roles; None if the roles do not exist."""
+    """Return the missing and excess privileges of the database roles, or None if none exist."""
     if connection.dialect.name != "postgresql":
         return None
-    there = set(
+    existing = set(
         connection.scalars(
             sa.text("select rolname from pg_roles where rolname = any(:names)"),
             {"names": list(RIGHTS)},
         )
     )
-    ask = sa.text("select has_table_privilege(:role, :name, :right)")
+    query = sa.text("select has_table_privilege(:role, :name, :right)")
     gaps = []
-    for role in sorted(there):
+    for role in sorted(existing):
         for table, wanted in RIGHTS[role].items():
             for right in ("SELECT", *_CHANGES):
-                has = connection.scalar(ask, {"role": role, "name": table, "right": right})
-                if has != (right in wanted):
+                is_granted = connection.scalar(query, {"role": role, "name": table, "right": right})
+                if is_granted != (right in wanted):
                     gaps.append(RightGap(role, table, right, lacks=right in wanted))
-    return gaps if there else None
+    return gaps if existing else None
 
 
 def unguarded(connection: sa.Connection) -> list[str]:
     """Return the insert-only tables whose protecting trigger is missing or disabled."""
     names = [table.name for table, _ in INSERT_ONLY]
     if connection.dialect.name != "postgresql":
-        there = set(connection.scalars(sa.text("select name from sqlite_master")))
+        existing = set(connection.scalars(sa.text("select name from sqlite_master")))
         kinds = ("update", "delete", "replace")
-        return [name for name in names if not {f"{name}_no_{kind}" for kind in kinds} <= there]
-    there = set(
+        return [name for name in names if not {f"{name}_no_{kind}" for kind in kinds} <= existing]
+    existing = set(
         connection.scalars(
             sa.text(
                 "select c.relname from pg_trigger t join pg_class c on c.oid = t.tgrelid"
@@ -128,11 +128,11 @@ def unguarded(connection: sa.Connection) -> list[str]:
             )
         )
     )
-    return [name for name in names if name not in there]
+    return [name for name in names if name not in existing]
 
 
 class Unsigned(NamedTuple):
-    """Ledger entries that no checkpoint covers yet."""
+    """The number and age of the ledger entries that no checkpoint covers yet."""
 
     entries: int
     oldest: datetime | None  #: when the oldest was written
@@ -140,8 +140,8 @@ class Unsigned(NamedTuple):
 
 
 def unsigned(connection: sa.Connection) -> Unsigned:
-    """Return how far the notary is behind."""
-    waiting = connection.scalar(sa.select(sa.func.count()).select_from(LEDGER_INBOX)) or 0
+    """Return the backlog of ledger entries that the notary has not signed yet."""
+    in_inbox = connection.scalar(sa.select(sa.func.count()).select_from(LEDGER_INBOX)) or 0
     last = connection.execute(
         sa.select(LEDGER_CHECKPOINT.c.log, LEDGER_CHECKPOINT.c.size, LEDGER_CHECKPOINT.c.signed_at)
         .order_by(LEDGER_CHECKPOINT.c.log.desc(), LEDGER_CHECKPOINT.c.size.desc())
@@ -156,7 +156,7 @@ def unsigned(connection: sa.Connection) -> Unsigned:
     if leaf is None:
         oldest = sa.select(LEDGER_INBOX.c.leaf).order_by(LEDGER_INBOX.c.position).limit(1)
         leaf = connection.scalar(oldest)
-    return Unsigned(waiting + beyond, _time_of_leaf(leaf), last.signed_at if last else None)
+    return Unsigned(in_inbox + beyond, _time_of_leaf(leaf), last.signed_at if last else None)
 
 
 class _Leaf(msgspec.Struct, frozen=True):
@@ -173,7 +173,7 @@ def _time_of_leaf(leaf: Any) -> datetime | None:
 
 
 class Parked(NamedTuple):
-    """The parked deliveries with the same reason."""
+    """The number of parked deliveries with one reason, and the time of the oldest."""
 
     reason: str
     deliveries: int
@@ -181,7 +181,7 @@ class Parked(NamedTuple):
 
 
 def parked(connection: sa.Connection, state: State = State.PARKED) -> list[Parked]:
-    """Return the parked deliveries by reason, or those in another state that needs an operator."""
+    """Count the parked deliveries (or those in another given state) by reason."""
     query = (
         sa.select(DELIVERY.c.held_reason, sa.func.count(), sa.func.min(DELIVERY.c.routed_at))
         .where(DELIVERY.c.state == state.value)
@@ -193,7 +193,7 @@ def parked(connection: sa.Connection, state: State = State.PARKED) -> list[Parke
 
 
 def oldest_untold(connection: sa.Connection, systems: Sequence[str]) -> Mapping[Lane, datetime]:
-    """Return since when the oldest delivery of each lane waits for its notice to be published."""
+    """Return, for each lane, the routing time of the oldest delivery without a notice."""
     query = (
         sa.select(DELIVERY.c.lane, sa.func.min(DELIVERY.c.routed_at))
         .where(
@@ -216,7 +216,7 @@ class Failing(NamedTuple):
 
 
 def failing(connection: sa.Connection) -> list[Failing]:
-    """Return the systems whose queue or webhook fails now."""
+    """Return the systems whose queue or webhook is currently failing."""
     found = []
     for way, table in (("queue", SYSTEM_HEALTH), ("webhook", WEBHOOK_HEALTH)):
         query = sa.select(table.c.system_id, table.c.failures, table.c.reason)
@@ -228,7 +228,7 @@ def failing(connection: sa.Connection) -> list[Failing]:
 
 
 def sent_lately(connection: sa.Connection, *, most: int) -> Mapping[str, list[datetime]]:
-    """Return when each connected system sent its last packages, the newest first."""
+    """Return the times of the latest packages of each active system, newest first."""
     systems = connection.scalars(
         sa.select(SYSTEM.c.system_id)
         .where(SYSTEM.c.until_version.is_(None), SYSTEM.c.state == "active")
@@ -248,10 +248,10 @@ def sent_lately(connection: sa.Connection, *, most: int) -> Mapping[str, list[da
 
 
 def bytes_since(connection: sa.Connection, since: datetime) -> int:
-    """Return how many bytes of packages and parts arrived since a time."""
+    """Return the total size of the packages and attachments received since a given time."""
     packages = sa.select(sa.func.sum(PACKAGE.c.size_bytes)).where(PACKAGE.c.decided_at >= since)
-    parts = sa.select(sa.func.sum(PART.c.size_bytes)).where(PART.c.received_at >= since)
-    return int(connection.scalar(packages) or 0) + int(connection.scalar(parts) or 0)
+    attachments = sa.select(sa.func.sum(PART.c.size_bytes)).where(PART.c.received_at >= since)
+    return int(connection.scalar(packages) or 0) + int(connection.scalar(attachments) or 0)
 
 
 def _rows(connection: sa.Connection, query: sa.Select[Any]) -> list[Any]:

@@ -18,14 +18,14 @@ class AccountRecord:
     kind: str
     office_id: str | None
     password: str | None  #: Argon2id
-    totp: bytes | None  #: sealed
+    totp: bytes | None  #: the encrypted TOTP secret
     totp_step: int | None
     must_change: bool
     created_at: datetime
     created_by: str
     removed_at: datetime | None = None
     removed_by: str | None = None
-    openid_issuer: str | None = None  #: with the subject: the person of the first OpenID sign-in
+    openid_issuer: str | None = None  #: with the subject, the identity of the first OpenID sign-in
     openid_subject: str | None = None
 
 
@@ -39,7 +39,7 @@ class SessionRecord:
 
 
 def account_named(connection: sa.Connection, name: str) -> AccountRecord | None:
-    """Return an account, even if it was removed."""
+    """Return a console account by name, even if it was removed."""
     query = sa.select(CONSOLE_ACCOUNT).where(CONSOLE_ACCOUNT.c.name == name)
     row = connection.execute(query).first()
     return AccountRecord(**row._asdict()) if row else None
@@ -58,7 +58,10 @@ def add_account(connection: sa.Connection, account: AccountRecord) -> None:
 
 
 def add_account_again(connection: sa.Connection, account: AccountRecord) -> bool:
-    """Replace a removed account by a new one of its name; return False if it is not removed."""
+    """Replace a removed account with a new account of the same name.
+
+    Return False if there is no removed account of that name.
+    """
     c = CONSOLE_ACCOUNT.c
     removed = sa.update(CONSOLE_ACCOUNT).where(c.name == account.name, c.removed_at.is_not(None))
     return connection.execute(removed.values(_values(account))).rowcount == 1
@@ -67,9 +70,9 @@ def add_account_again(connection: sa.Connection, account: AccountRecord) -> bool
 def change_account(
     connection: sa.Connection, name: str, *, if_password: str | None = None, **values: object
 ) -> bool:
-    """Change these columns of an account; return False if it was removed meanwhile.
+    """Update the given columns of an account; return False if it has been removed.
 
-    With ``if_password`` (Argon2id), also return False if the account no longer has that one.
+    With ``if_password`` (an Argon2id hash), also return False if the password has changed.
     """
     c = CONSOLE_ACCOUNT.c
     changed = sa.update(CONSOLE_ACCOUNT).where(c.name == name, c.removed_at.is_(None))
@@ -79,9 +82,9 @@ def change_account(
 
 
 def bind_person(connection: sa.Connection, name: str, *, issuer: str, subject: str) -> bool:
-    """Bind an account without a password to a person at an OpenID provider.
+    """Bind an account without a password to a user identity at an OpenID provider.
 
-    Return False if it is another person's, has a password, or was removed.
+    Return False if the account is bound to another identity, has a password, or was removed.
     """
     c = CONSOLE_ACCOUNT.c
     same = sa.and_(c.openid_issuer == issuer, c.openid_subject == subject)
@@ -95,29 +98,29 @@ def bind_person(connection: sa.Connection, name: str, *, issuer: str, subject: s
 
 
 def use_step(connection: sa.Connection, account: AccountRecord, step: int) -> bool:
-    """Record the time step of a TOTP code.
+    """Record the time step of a TOTP code as used, so that it cannot be replayed.
 
-    Return False if it or a later one was used already, or if the account has been removed or given
-    another password since it was read.
+    Return False if this or a later step was already used, or if the account was removed or its
+    password changed since it was read.
     """
     c = CONSOLE_ACCOUNT.c
-    done = connection.execute(
+    result = connection.execute(
         sa.update(CONSOLE_ACCOUNT)
         .where(c.name == account.name, c.removed_at.is_(None), c.password == account.password)
         .where(sa.or_(c.totp_step.is_(None), c.totp_step < step))
         .values(totp_step=step)
     )
-    return done.rowcount == 1
+    return result.rowcount == 1
 
 
 def add_session(connection: sa.Connection, digest: bytes, account: str, *, at: datetime) -> None:
-    """Record that a browser is signed in."""
+    """Insert a new browser session for an account."""
     row = {"digest": digest, "account": account, "created_at": at, "seen_at": at}
     connection.execute(sa.insert(CONSOLE_SESSION).values(row))
 
 
 def session_of(connection: sa.Connection, digest: bytes) -> SessionRecord | None:
-    """Return the session with a digest."""
+    """Return the browser session with the given digest, or None."""
     c = CONSOLE_SESSION.c
     query = sa.select(c.account, c.created_at, c.seen_at).where(c.digest == digest)
     row = connection.execute(query).first()
@@ -125,25 +128,25 @@ def session_of(connection: sa.Connection, digest: bytes) -> SessionRecord | None
 
 
 def touch_session(connection: sa.Connection, digest: bytes, *, at: datetime) -> None:
-    """Record that a session is in use."""
+    """Update the time at which a session was last used."""
     connection.execute(
         sa.update(CONSOLE_SESSION).where(CONSOLE_SESSION.c.digest == digest).values(seen_at=at)
     )
 
 
 def end_session(connection: sa.Connection, digest: bytes) -> None:
-    """Forget a session."""
+    """Delete a browser session."""
     connection.execute(sa.delete(CONSOLE_SESSION).where(CONSOLE_SESSION.c.digest == digest))
 
 
 def end_sessions(connection: sa.Connection, account: str, *, but: bytes = b"") -> None:
-    """Forget all sessions of an account but the one with this digest."""
+    """Delete all sessions of an account except the session with the digest ``but``."""
     c = CONSOLE_SESSION.c
     connection.execute(sa.delete(CONSOLE_SESSION).where(c.account == account, c.digest != but))
 
 
 def forget_sessions(connection: sa.Connection, *, idle: datetime, whole: datetime) -> None:
-    """Forget sessions that were last seen before ``idle`` or began before ``whole``."""
+    """Delete the sessions last used before ``idle`` or created before ``whole``."""
     c = CONSOLE_SESSION.c
     connection.execute(
         sa.delete(CONSOLE_SESSION).where(sa.or_(c.seen_at < idle, c.created_at < whole))

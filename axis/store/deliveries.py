@@ -1,4 +1,4 @@
-"""The deliveries: one row for each package and addressed office, with its transport state."""
+"""Store and query deliveries, with one row for each package and addressed office."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ where d.id = any(%b::uuid[])
 _WITH_BODIES_LOCKED: Final = _WITH_BODIES + " order by d.id for update of d"
 _LOCKED: Final = among(DELIVERY, _FIELDS, locked=True)
 
-#: Ids in one statement at most.
+#: The maximum number of IDs in one statement.
 _CHUNK = 5000
 
 #: The columns of a new row, with their PostgreSQL types; the others have defaults.
@@ -102,7 +102,7 @@ _NEW = {
 }
 _NEW_VALUES = attrgetter(*list(_NEW)[:-2])
 
-#: The columns that a step may change, with their types on PostgreSQL.
+#: The columns that a state transition may change, with their PostgreSQL types.
 _CHANGING: Final = {
     "office_id": "text",
     "system_id": "text",
@@ -136,7 +136,7 @@ def add_deliveries(connection: sa.Connection, deliveries: Sequence[Delivery]) ->
 
 
 def new_deliveries(deliveries: Sequence[Delivery]) -> NewRows:
-    """Return the rows of new deliveries on PostgreSQL."""
+    """Build the rows for a bulk insert of new deliveries on PostgreSQL."""
     return NewRows(DELIVERY.name, _NEW, [_new_values(delivery) for delivery in deliveries])
 
 
@@ -154,7 +154,7 @@ def deliveries_of(
 def mailbox(
     connection: sa.Connection, system_id: str, *, office_id: str | None = None, limit: int = 100
 ) -> list[ListedDelivery]:
-    """Return the deliveries that wait for a system: express first, then oldest."""
+    """Return the pending deliveries of a system, express lane first and then oldest first."""
     query = _waiting_for(system_id, office_id, limit)
     return [waiting_of(row) for row in connection.execute(query)]
 
@@ -167,7 +167,7 @@ def mailbox_after(
     office_id: str | None = None,
     limit: int = 100,
 ) -> list[ListedDelivery]:
-    """Return the next page of a mailbox: the deliveries after a position in each lane."""
+    """Return the next page of a system's pending deliveries, given a cursor for each lane."""
     waiting: list[ListedDelivery] = []
     for lane in Lane:
         query = _waiting_for(system_id, office_id, limit - len(waiting)).where(
@@ -199,7 +199,7 @@ def _waiting_for(system_id: str, office_id: str | None, limit: int) -> sa.Select
 
 
 def waiting_of(row: sa.Row[Any]) -> ListedDelivery:
-    """Return a row of a mailbox as a record."""
+    """Convert a row of a mailbox query to a listed delivery."""
     return ListedDelivery(
         delivery=record_of(row),
         digest=row.digest,
@@ -218,7 +218,7 @@ def waiting_of(row: sa.Row[Any]) -> ListedDelivery:
 def delivery_for(
     connection: sa.Connection, delivery_id: UUID, system_id: str
 ) -> tuple[Delivery, bytes] | None:
-    """Return a delivery of this system and its body's digest, locked until the transaction ends."""
+    """Lock and return a delivery of a system, with the digest of its body."""
     query = (
         sa.select(DELIVERY, PACKAGE.c.digest)
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
@@ -260,7 +260,7 @@ def _held(rows: Iterable[Sequence[Any]]) -> dict[UUID, DeliveryWithBody]:
 
 
 def held_of(row: sa.Row[Any]) -> DeliveryWithBody:
-    """Return a row with its body as a record."""
+    """Convert a query row to a delivery with the digest and size of its body."""
     return DeliveryWithBody(
         delivery=record_of(row),
         digest=row.digest,
@@ -307,7 +307,7 @@ def save_deliveries(connection: sa.Connection, deliveries: Sequence[Delivery]) -
 
 
 def mark_offered(connection: sa.Connection, delivery_ids: Sequence[UUID], *, at: datetime) -> None:
-    """Record that RabbitMQ has the notices of these deliveries.
+    """Record that the notices of the given deliveries were published to RabbitMQ.
 
     A locked delivery is skipped, because it is being fetched or confirmed, and neither should wait
     for the other. The scheduler publishes the notice of an unmarked delivery once more.
@@ -326,7 +326,7 @@ def _new_values(delivery: Delivery) -> tuple[Any, ...]:
 
 
 def _state_value(state: State) -> str:
-    """Return the value of the column; OFFERED is stored as routed with ``offered_at``."""
+    """Return the stored value of a state; OFFERED is stored as routed with ``offered_at``."""
     return State.ROUTED.value if state is State.OFFERED else state.value
 
 
@@ -338,16 +338,16 @@ def _row(delivery: Delivery) -> dict[str, Any]:
 
 
 def record_of(row: sa.Row[Any]) -> Delivery:
-    """Return a row of the table as a record."""
+    """Convert a row of the delivery table to a delivery."""
     return _record([getattr(row, name) for name in _FIELDS])
 
 
 def _record(row: Sequence[Any]) -> Delivery:
-    """Return the values of :data:`_FIELDS` as a record."""
+    """Build a delivery from column values in the order of :data:`_FIELDS`."""
     values = dict(zip(_FIELDS, row, strict=True))
     for name in _INSTANTS:
         if values[name] is not None:
-            values[name] = values[name].astimezone(UTC)  # the driver's are in the session's zone
+            values[name] = values[name].astimezone(UTC)  # the driver uses the session's time zone
     values["lane"] = Lane(values["lane"])
     values["state"] = State(values["state"])
     if values["state"] is State.ROUTED and values["offered_at"] is not None:
@@ -380,7 +380,7 @@ def given_to(
 
 
 class Round(NamedTuple):
-    """A round of the scheduler."""
+    """The time of one scheduler run, and any pause in expiry after a time gap."""
 
     at: datetime
     resumes_at: datetime | None = None  #: after a gap in time: nothing expires before this
@@ -388,7 +388,7 @@ class Round(NamedTuple):
 
 
 class Address(NamedTuple):
-    """The address, office and system of open deliveries."""
+    """The destination of open deliveries, as address, office and system."""
 
     address: str
     office_id: str
@@ -396,7 +396,7 @@ class Address(NamedTuple):
 
 
 def has_come(at: sa.Column[datetime], now: datetime) -> sa.ColumnElement[bool]:
-    """Return the condition that a time is due.
+    """Build an SQL condition that a scheduled time is due.
 
     A time impossibly far in the future was written by a wrong clock, and counts as due, too.
     """
@@ -407,7 +407,7 @@ def has_come(at: sa.Column[datetime], now: datetime) -> sa.ColumnElement[bool]:
 def held_deliveries(
     connection: sa.Connection, *, after: Delivery | None, limit: int
 ) -> list[Delivery]:
-    """Return held deliveries after another one, the oldest first, locked."""
+    """Lock and return a page of held deliveries, oldest first."""
     query = sa.select(DELIVERY).where(DELIVERY.c.state == State.HELD.value)
     return _oldest(connection, query, after, limit)
 
@@ -429,7 +429,7 @@ def _oldest(
 def parked_deliveries(
     connection: sa.Connection, reasons: Collection[str], *, after: Delivery | None, limit: int
 ) -> list[Delivery]:
-    """Return the deliveries that are parked for these reasons, the oldest first, locked."""
+    """Lock and return a page of the deliveries parked for given reasons, oldest first."""
     c = DELIVERY.c
     query = sa.select(DELIVERY).where(
         c.state == State.PARKED.value, c.held_reason.in_(list(reasons))
@@ -438,7 +438,7 @@ def parked_deliveries(
 
 
 def is_registered() -> sa.ColumnElement[bool]:
-    """Return the condition that a system fetched a document and its office registered it."""
+    """Build an SQL condition that a delivery was fetched and registered by its office."""
     status = sa.func.coalesce(DELIVERY.c.status_code, "")
     return sa.and_(DELIVERY.c.fetched_at.is_not(None), status.in_(sorted(REGISTERED)))
 
@@ -446,7 +446,7 @@ def is_registered() -> sa.ColumnElement[bool]:
 def overdue(
     connection: sa.Connection, lane: Lane, *, before: datetime, limit: int
 ) -> list[Delivery]:
-    """Return unfinished deliveries of a lane that were routed before a time, locked."""
+    """Lock and return the unfinished deliveries of a lane routed before a given time."""
     query = (
         sa.select(DELIVERY)
         .where(
@@ -462,7 +462,7 @@ def overdue(
 
 
 def open_addresses(connection: sa.Connection) -> Sequence[Address]:
-    """Return the distinct addresses of all deliveries that wait in mailboxes."""
+    """Return the distinct destinations of all open deliveries."""
     c = DELIVERY.c
     query = sa.select(c.address, c.office_id, c.system_id).distinct()
     waiting = c.state.in_((State.ROUTED.value, State.FETCHED.value))
@@ -472,7 +472,7 @@ def open_addresses(connection: sa.Connection) -> Sequence[Address]:
 def open_deliveries_to(
     connection: sa.Connection, to: Address, *, after: Delivery | None, limit: int
 ) -> list[Delivery]:
-    """Return the deliveries that wait in a mailbox for an address, the oldest first, locked."""
+    """Lock and return a page of the open deliveries to a destination, oldest first."""
     c = DELIVERY.c
     query = sa.select(DELIVERY).where(
         c.system_id == to.system_id,
@@ -484,7 +484,7 @@ def open_deliveries_to(
 
 
 def last_round(connection: sa.Connection) -> Round | None:
-    """Return the last round of the scheduler; before the first, the time of the last verdict."""
+    """Return the scheduler's last run, falling back to the time of the last verdict."""
     row = connection.execute(sa.select(SCHEDULER_ROUND)).first()
     if row is not None:
         return Round(row.at, row.resumes_at)
@@ -494,8 +494,8 @@ def last_round(connection: sa.Connection) -> Round | None:
     return None if at is None else Round(at)
 
 
-def save_round(connection: sa.Connection, this: Round) -> None:
-    """Record the current round."""
-    values = {"at": this.at, "resumes_at": this.resumes_at}
+def save_round(connection: sa.Connection, run: Round) -> None:
+    """Record the current run of the scheduler."""
+    values = {"at": run.at, "resumes_at": run.resumes_at}
     if not connection.execute(sa.update(SCHEDULER_ROUND).values(values)).rowcount:
         connection.execute(sa.insert(SCHEDULER_ROUND).values(id=1, **values))

@@ -1,4 +1,4 @@
-"""Selects and counts deliveries by the filters that operators use, and records their actions."""
+"""Select and count deliveries by operator filters, and record operator actions."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _SET_ASIDE = (State.HELD.value, State.PARKED.value)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Late:
-    """Unconfirmed deliveries that were routed before these times are late, for each lane."""
+    """The routing time, for each lane, before which an unconfirmed delivery is late."""
 
     express: datetime
     normal: datetime
@@ -43,7 +43,7 @@ class Filter:
     system_id: str | None = None  #: includes deliveries held until this system is connected
     address: str | None = None  #: OrganId as written, or another code of the receiving office
     states: tuple[State, ...] = ()
-    office_ids: tuple[str, ...] = ()  #: the offices that receive it
+    office_ids: tuple[str, ...] = ()  #: the receiving offices
     cause: str | None = None  #: a key of CAUSES or WAITING in axis.delivery.causes
     package_id: UUID | None = None
     document: str | None = None  #: DocumentId or number/notation
@@ -51,7 +51,7 @@ class Filter:
     in_need: Late | None = None  #: held, parked, for a queue that rejects notices, or late
 
     def facts(self) -> dict[str, Any]:
-        """Return the fields that are set, as JSON values for the record of an action."""
+        """Return the filter's set fields as JSON values, for recording an operator action."""
         return {
             name: [str(item) for item in value] if isinstance(value, tuple) else str(value)
             for name, value in asdict(self).items()
@@ -61,14 +61,14 @@ class Filter:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Found:
-    """A delivery with the names of its document."""
+    """A delivery that matches a filter, with the identifiers of its document."""
 
     delivery: Delivery
     sign: str | None
     sender: str | None
     document_id: str | None
     kind: str | None = None
-    status_code: str | None = None  #: of a status package
+    status_code: str | None = None  #: the status code, if the package is a status
 
 
 def choose(connection: sa.Connection, chosen: Filter, *, limit: int) -> list[Found]:
@@ -98,7 +98,7 @@ def choose(connection: sa.Connection, chosen: Filter, *, limit: int) -> list[Fou
 
 
 def absent_ids(connection: sa.Connection, ids: Collection[UUID]) -> list[UUID]:
-    """Return those of the ids that no delivery has."""
+    """Return the given IDs that match no delivery."""
     found = set(connection.scalars(sa.select(DELIVERY.c.id).where(DELIVERY.c.id.in_(ids))))
     return [key for key in ids if key not in found]
 
@@ -163,7 +163,7 @@ def _conditions(chosen: Filter) -> list[sa.ColumnElement[bool]]:
 
 
 def _cause() -> sa.ColumnElement[str]:
-    """Return the key of a delivery's cause in ``CAUSES`` or ``WAITING``."""
+    """Build an SQL expression for the key of a delivery's cause in ``CAUSES`` or ``WAITING``."""
     return sa.case(
         (DELIVERY.c.held_reason.is_not(None), DELIVERY.c.held_reason),
         (DELIVERY.c.system_id.in_(sa.select(SYSTEM_HEALTH.c.system_id)), QUEUE_REJECTS),
@@ -173,14 +173,14 @@ def _cause() -> sa.ColumnElement[str]:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Count:
-    """How many deliveries match a filter and have a value in common."""
+    """The totals for one group of deliveries that match a filter."""
 
-    key: str | None  #: the common value; None where a delivery has none
+    key: str | None  #: the group's value; None for deliveries without a value
     deliveries: int
-    documents: int  #: different packages
+    documents: int  #: the number of distinct packages
     urgent: int  #: deliveries of urgent documents
     oldest: datetime | None  #: when the oldest was routed
-    new: int = 0  #: deliveries that match since the last 24 hours
+    new: int = 0  #: deliveries that began to match in the last 24 hours
 
 
 def count_all(connection: sa.Connection, chosen: Filter) -> Count:
@@ -189,17 +189,17 @@ def count_all(connection: sa.Connection, chosen: Filter) -> Count:
 
 
 def count_by_cause(connection: sa.Connection, chosen: Filter) -> list[Count]:
-    """Count the deliveries that match a filter by their cause."""
+    """Count the deliveries that match a filter, grouped by cause."""
     return _counts(connection, chosen, _cause())
 
 
 def count_by_office(connection: sa.Connection, chosen: Filter) -> list[Count]:
-    """Count the deliveries that match a filter by the id of the office that receives them."""
+    """Count the deliveries that match a filter, grouped by receiving office."""
     return _counts(connection, chosen, DELIVERY.c.office_id)
 
 
 def count_by_system(connection: sa.Connection, chosen: Filter) -> list[Count]:
-    """Count the deliveries that match a filter by system, also by those not yet connected."""
+    """Count the matching deliveries by system, including systems not yet connected."""
     acting = (
         sa.select(sa.func.min(SYSTEM_OFFICE.c.system_id))
         .where(SYSTEM_OFFICE.c.office_id == DELIVERY.c.office_id)
@@ -213,10 +213,10 @@ def count_by_system(connection: sa.Connection, chosen: Filter) -> list[Count]:
 def count_by_group(
     connection: sa.Connection, chosen: Filter, groups: Mapping[str, str]
 ) -> list[Count]:
-    """Count the deliveries that match a filter by a group of offices.
+    """Count the deliveries that match a filter, grouped by office group.
 
     Args:
-        connection: to the database.
+        connection: the database connection.
         chosen: the filter.
         groups: office id → group, for every office that receives one of the deliveries.
     """
@@ -281,9 +281,10 @@ def _counts(
 
 
 def _is_new(chosen: Filter) -> sa.ColumnElement[bool]:
-    """Return the condition that a delivery did not match the filter a day ago.
+    """Build an SQL condition that a delivery began to match the filter in the last day.
 
-    What is late matches since it became late, everything else since it was routed.
+    A late delivery matches from the time it became late, and any other delivery from the time it
+    was routed.
     """
     day = timedelta(days=1)
     since = sa.literal(datetime.now(UTC) - day, DELIVERY.c.routed_at.type)
@@ -301,7 +302,7 @@ def _is_new(chosen: Filter) -> sa.ColumnElement[bool]:
 
 
 def _is_for(system_id: str) -> sa.ColumnElement[bool]:
-    """Return the condition that a system receives a delivery, or will once it is connected."""
+    """Build an SQL condition that a delivery is for a system, even an unconnected one."""
     offices = sa.select(SYSTEM_OFFICE.c.office_id).where(
         SYSTEM_OFFICE.c.system_id == system_id, holds(SYSTEM_OFFICE, datetime.now(UTC))
     )
@@ -312,7 +313,7 @@ def _is_for(system_id: str) -> sa.ColumnElement[bool]:
 
 
 def _is_to(code: str) -> sa.ColumnElement[bool]:
-    """Return the condition that a delivery was addressed to a code, or to the office that has it.
+    """Build an SQL condition that a delivery is addressed to a code or to its office.
 
     An office has several codes, such as ``H56`` and ``000.00.00.H56``.
     """

@@ -1,6 +1,7 @@
-"""Separately uploaded attachments: who uploaded them, which packages use them, which are unused.
+"""Store detached attachments, their uploads and the packages that refer to them.
 
-A system can refer only to parts that it uploaded itself, so guessing a digest gives no access.
+A system can refer only to attachments that it uploaded itself, so guessing a digest gives no
+access.
 """
 
 from __future__ import annotations
@@ -41,14 +42,14 @@ class PackagePart:
     package_id: UUID
     content_id: str  #: without ``cid:``
     position: int
-    name: str | None  #: as the envelope signs it; for people, never a path
+    name: str | None  #: as signed in the envelope; for display, never used as a path
     content_type: str | None  #: as declared; unreliable
     digest: bytes  #: SHA-256 of the exact bytes (32 bytes)
     size_bytes: int
 
 
 def record_part(connection: sa.Connection, part: PartRecord) -> None:
-    """Record that a system uploaded a part; uploading it again renews its times."""
+    """Record that a system uploaded an attachment; a repeated upload renews its timestamps."""
     new = upsert(connection, PART).values(
         system_id=part.system_id,
         digest=part.digest,
@@ -79,13 +80,13 @@ def parts_brought(
     *,
     now: datetime | None = None,
 ) -> Mapping[tuple[str, bytes], PartRecord]:
-    """Return those of the wanted parts that this system uploaded, by digest name and digest.
+    """Return the requested attachments that a system uploaded, by algorithm and digest.
 
     Args:
         connection: the transaction.
-        system_id: the system whose package refers to the parts.
-        wanted: names (``sha256``, ``sha384``, ``sha512``) and digests.
-        now: protects the found parts from clean-up for a while from this time on; None: no change.
+        system_id: the system whose package refers to the attachments.
+        wanted: pairs of algorithm (``sha256``, ``sha384``, ``sha512``) and digest.
+        now: if given, mark the found attachments as used at this time, which delays their clean-up.
     """
     found: dict[tuple[str, bytes], PartRecord] = {}
     for name, column in _COLUMNS.items():
@@ -102,7 +103,7 @@ def parts_brought(
             sa.update(PART)
             .where(
                 PART.c.system_id == system_id,
-                PART.c.digest.in_({part.digest for part in found.values()}),
+                PART.c.digest.in_({attachment.digest for attachment in found.values()}),
                 PART.c.ended_at.is_(None),
             )
             .values(used_at=now)
@@ -111,7 +112,7 @@ def parts_brought(
 
 
 def waiting_bytes(connection: sa.Connection, system_id: str) -> int:
-    """Return the total size of a system's parts that no package refers to."""
+    """Return the total size of a system's attachments that no package refers to."""
     query = sa.select(sa.func.coalesce(sa.func.sum(PART.c.size_bytes), 0)).where(
         PART.c.system_id == system_id, PART.c.ended_at.is_(None), ~_is_named()
     )
@@ -119,18 +120,18 @@ def waiting_bytes(connection: sa.Connection, system_id: str) -> int:
 
 
 def add_package_parts(connection: sa.Connection, parts: Sequence[PackagePart]) -> None:
-    """Record the parts that accepted packages refer to."""
+    """Record the detached attachments that accepted packages refer to."""
     insert_rows(
         connection,
         PACKAGE_PART,
-        [{name: getattr(part, name) for name in PackagePart.__slots__} for part in parts],
+        [{name: getattr(attachment, name) for name in PackagePart.__slots__} for attachment in parts],
     )
 
 
 def parts_of_packages(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> Mapping[UUID, list[PackagePart]]:
-    """Return the parts of packages, in the order of their manifests."""
+    """Return the detached attachments of packages, in manifest order."""
     query = (
         sa.select(PACKAGE_PART)
         .where(PACKAGE_PART.c.package_id.in_(package_ids))
@@ -138,8 +139,8 @@ def parts_of_packages(
     )
     found: dict[UUID, list[PackagePart]] = {}
     for row in connection.execute(query):
-        part = PackagePart(**row._asdict())
-        found.setdefault(part.package_id, []).append(part)
+        attachment = PackagePart(**row._asdict())
+        found.setdefault(attachment.package_id, []).append(attachment)
     return found
 
 
@@ -147,9 +148,9 @@ def parts_of_packages(
 
 
 def end_unneeded(connection: sa.Connection, *, before: datetime, now: datetime, limit: int) -> int:
-    """End the parts that no package refers to and that were not used since ``before``.
+    """Expire the unreferenced attachments not used since ``before`` and return the count.
 
-    Packages can no longer refer to ended parts, and their files can be deleted. Return how many.
+    Packages can no longer refer to expired attachments, and their files can be deleted.
     """
     chosen = (
         sa.select(PART.c.system_id, PART.c.digest)
@@ -174,7 +175,7 @@ def end_unneeded(connection: sa.Connection, *, before: datetime, now: datetime, 
 def ended_parts(
     connection: sa.Connection, *, after: tuple[str, bytes] | None, limit: int
 ) -> list[tuple[str, bytes, bool]]:
-    """Return ended parts, each with whether another part or package has the same bytes."""
+    """Return expired attachments, each with whether its content is still needed elsewhere."""
     other = PART.alias("other")
     query = (
         sa.select(
@@ -199,7 +200,10 @@ def ended_parts(
 
 
 def forget_part(connection: sa.Connection, system_id: str, digest: bytes) -> None:
-    """Delete the row of a part whose file is deleted, unless it was uploaded again meanwhile."""
+    """Delete the row of an expired attachment, unless it has been uploaded again.
+
+    The caller has already deleted the attachment's file.
+    """
     connection.execute(
         sa.delete(PART).where(
             PART.c.system_id == system_id,
@@ -212,7 +216,7 @@ def forget_part(connection: sa.Connection, system_id: str, digest: bytes) -> Non
 def package_parts_after(
     connection: sa.Connection, last: tuple[UUID, str] | None, *, limit: int
 ) -> list[PackagePart]:
-    """Return the parts of packages that were not purged, in the order of their keys."""
+    """Return a page of the detached attachments of unpurged packages, in key order."""
     key = sa.tuple_(PACKAGE_PART.c.package_id, PACKAGE_PART.c.content_id)
     purged = sa.exists().where(BODY_PURGE.c.package_id == PACKAGE_PART.c.package_id)
     query = sa.select(PACKAGE_PART).where(~purged)
@@ -227,7 +231,7 @@ def package_parts_after(
 
 
 def _is_named() -> sa.ColumnElement[bool]:
-    """Return the condition that an unpurged package of the part's system refers to it."""
+    """Build an SQL condition that an unpurged package of its system uses an attachment."""
     return (
         sa.exists()
         .where(PACKAGE_PART.c.digest == PART.c.digest)
@@ -246,7 +250,7 @@ def _record(row: sa.Row[Any]) -> PartRecord:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UploadRecord:
-    """An upload: resumable, or in one request."""
+    """A resumable or single-request upload of an attachment."""
 
     id: UUID
     system_id: str
@@ -255,13 +259,13 @@ class UploadRecord:
     completed: bytes | None = None  #: SHA-256 of the bytes, once it is completed
     created_at: datetime
     touched_at: datetime
-    metadata: str | None = None  #: unchanged from the sender
+    metadata: str | None = None  #: as supplied by the sender
     reserved_bytes: int = 0
-    expires_at: datetime | None = None  #: of an upload in one request, whose process may die
+    expires_at: datetime | None = None  #: for a single-request upload, whose process may die
 
 
 def lock_waiting(connection: sa.Connection, system_id: str) -> None:
-    """Let no other transaction reserve bytes for this system until this one ends."""
+    """Lock a system's upload quota until the end of the transaction."""
     if connection.dialect.name == "postgresql":  # SQLite has one writer at a time
         key = sa.func.hashtext(f"waiting bytes of {system_id}")
         connection.execute(sa.select(sa.func.pg_advisory_xact_lock(key)))
@@ -270,7 +274,7 @@ def lock_waiting(connection: sa.Connection, system_id: str) -> None:
 def reserved_bytes(
     connection: sa.Connection, system_id: str, *, besides: UUID, now: datetime
 ) -> int:
-    """Return what a system's unfinished uploads have reserved, besides one of them."""
+    """Return the bytes reserved by a system's unfinished uploads, excluding one upload."""
     c = PART_UPLOAD.c
     query = sa.select(sa.func.coalesce(sa.func.sum(c.reserved_bytes), 0)).where(
         c.system_id == system_id,
@@ -293,7 +297,7 @@ def reserve_bytes(
 
 
 def forget_expired_uploads(connection: sa.Connection, system_id: str, *, now: datetime) -> None:
-    """Delete the rows of requests whose process has died."""
+    """Delete a system's expired single-request uploads, whose process has died."""
     expired = sa.and_(PART_UPLOAD.c.system_id == system_id, PART_UPLOAD.c.expires_at <= now)
     connection.execute(sa.delete(PART_UPLOAD).where(expired))
 
@@ -326,17 +330,17 @@ def count_uploads(connection: sa.Connection, system_id: str) -> int:
 def set_upload_size(connection: sa.Connection, upload_id: UUID, size_bytes: int) -> bool:
     """Record the final size of an upload; return False if another size was announced before."""
     announced = PART_UPLOAD.c.size_bytes
-    done = connection.execute(
+    result = connection.execute(
         sa.update(PART_UPLOAD)
         .where(PART_UPLOAD.c.id == upload_id)
         .where(announced.is_(None) | (announced == size_bytes))
         .values(size_bytes=size_bytes)
     )
-    return done.rowcount == 1
+    return result.rowcount == 1
 
 
 def touch_upload(connection: sa.Connection, upload_id: UUID, *, at: datetime) -> None:
-    """Record that bytes were added."""
+    """Record the time at which bytes were last added to an upload."""
     connection.execute(
         sa.update(PART_UPLOAD).where(PART_UPLOAD.c.id == upload_id).values(touched_at=at)
     )
@@ -359,7 +363,7 @@ def forget_upload(connection: sa.Connection, upload_id: UUID) -> None:
 
 
 def idle_uploads(connection: sa.Connection, *, before: datetime, limit: int) -> list[UUID]:
-    """Return uploads to which nothing was added since ``before``."""
+    """Return the IDs of the uploads that have been idle since ``before``."""
     query = (
         sa.select(PART_UPLOAD.c.id)
         .where(PART_UPLOAD.c.touched_at < before)

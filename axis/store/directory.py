@@ -1,4 +1,4 @@
-"""Reads the directory: a snapshot, its version, and the changes between two versions.
+"""Read snapshots of the office directory, and the changes between its versions.
 
 Every process reads half a million rows when it starts. To make this fast, the database returns
 times as whole microseconds, and rows are turned into facts directly.
@@ -94,14 +94,17 @@ GROUP_TABLES: Final[dict[type[Any], tuple[sa.Table, tuple[str, ...]]]] = {
 
 _ALL: Final = TABLES | GROUP_TABLES
 
-_AT_ONCE: Final = 10_000  #: rows read at once; more would only cost memory
+_AT_ONCE: Final = 10_000  #: rows read per batch; more would only cost memory
 
 #: Columns whose values are rarely shared, so that looking for duplicates would not pay.
 _ALWAYS_NEW: Final = frozenset({"address", "code", "email", "name", "phone"})
 
 
 class _Shared:
-    """Interns values that many facts share; an unknown bound becomes ALWAYS or FOREVER."""
+    """A cache that interns repeated column values while the directory is loaded.
+
+    An unknown validity bound becomes ALWAYS or FOREVER.
+    """
 
     def __init__(self) -> None:
         self._texts: dict[Any, Any] = {}
@@ -115,13 +118,13 @@ class _Shared:
         return self._ends if name == "valid_to" else self._texts
 
     def instants(self) -> Iterator[object]:
-        """Yield all times that were read so far."""
+        """Yield all timestamps that were read so far."""
         yield from self._starts.values()
         yield from self._ends.values()
 
 
 def directory_version(connection: sa.Connection) -> int:
-    """Return the version of the directory, which every change raises; 0 while it is empty."""
+    """Return the directory version, which every change increments, or 0 if it is empty."""
     return connection.scalar(sa.select(DIRECTORY_VERSION.c.version)) or 0
 
 
@@ -133,21 +136,21 @@ def load_directory(connection: sa.Connection, *, version: int | None = None) -> 
     if version is None:
         version = directory_version(connection)
     shared = _Shared()
-    believed = partial(_chosen, connection, choice="believed", shared=shared, new=version)
+    select_current = partial(_chosen, connection, choice="believed", shared=shared, new=version)
     with _without_collecting():
         return Directory.build(
             version,
             Facts(
-                offices=believed(OfficeFact),
-                standings=believed(StandingFact),
-                names=believed(NameFact),
-                codes=believed(CodeFact),
-                parents=believed(ParentFact),
-                contacts=believed(ContactFact),
-                systems=believed(SystemFact),
-                actings=believed(ActingFact),
-                successions=believed(SuccessionFact),
-                rules=believed(RuleFact),
+                offices=select_current(OfficeFact),
+                standings=select_current(StandingFact),
+                names=select_current(NameFact),
+                codes=select_current(CodeFact),
+                parents=select_current(ParentFact),
+                contacts=select_current(ContactFact),
+                systems=select_current(SystemFact),
+                actings=select_current(ActingFact),
+                successions=select_current(SuccessionFact),
+                rules=select_current(RuleFact),
                 instants=shared.instants(),
             ),
         )
@@ -155,7 +158,7 @@ def load_directory(connection: sa.Connection, *, version: int | None = None) -> 
 
 @contextmanager
 def _without_collecting() -> Iterator[None]:
-    """Disable the garbage collector while a million permanent objects are created."""
+    """Disable the garbage collector while many long-lived objects are created."""
     was_on = gc.isenabled()
     gc.disable()
     try:
@@ -176,7 +179,7 @@ def refresh_directory(connection: sa.Connection, directory: Directory) -> Direct
 def changes_between(
     connection: sa.Connection, old: int, new: int, *, groups: bool = False
 ) -> Change:
-    """Return the facts that were added and retired between two versions.
+    """Return the directory facts that were added and retired between two versions.
 
     Facts about groups are included only with ``groups``, because a snapshot does not need them.
     """
@@ -191,7 +194,7 @@ def changes_between(
 def rows_of(
     connection: sa.Connection, kind: type[Any], where: sa.ColumnElement[bool]
 ) -> Iterator[Any]:
-    """Yield the facts of a type that match a condition on their table, as they were recorded."""
+    """Yield the recorded directory facts of one type that match an SQL condition."""
     statement = _statement_where(kind, connection.dialect.name, where)
     return _rows(connection, kind, statement, _Shared(), {})
 
@@ -210,17 +213,17 @@ def _rows(
     shared: _Shared,
     values_of: Mapping[str, int],
 ) -> Iterator[Any]:
-    """Yield facts; equal keys and times become one object, which halves the memory.
+    """Yield the directory facts that a statement selects, interning equal keys and times.
 
-    Fetching half a million rows one by one would take most of the time, so the database returns
-    each column of many rows as one JSON array.
+    Interning halves the memory use. Fetching half a million rows one by one would take most of the
+    time, so the database returns each column of many rows as one JSON array.
     """
     table, names = _ALL[kind]
     for columns in _lots(connection, statement, values_of, numbered="id" in table.c):
         values: list[Iterable[Any]] = []
         for name, column in zip(names, columns, strict=True):
             if isinstance(table.c[name].type, sa.Boolean):
-                values.append(map(bool, column))  # SQLite has numbers
+                values.append(map(bool, column))  # SQLite stores booleans as numbers
             elif name in _ALWAYS_NEW:
                 values.append(column)
             else:
@@ -250,7 +253,7 @@ def _lots(
 
 @cache
 def _statement(kind: type[Any], dialect: str, choice: str) -> sa.Select[Any]:
-    """Return the statement for facts valid at ``new``, or added or retired since ``old``.
+    """Build the query for the facts valid at version ``new``, or changed since ``old``.
 
     It is cached: for a small directory, compiling the statements takes longer than running them.
     """
@@ -278,9 +281,9 @@ def _statement_where(
     rows = sa.select(*columns, order.label("place")).where(where).order_by(order)
     if numbered:
         rows = rows.where(order > sa.bindparam("after", type_=sa.BigInteger)).limit(_AT_ONCE)
-    lot = rows.subquery()
-    arrays: list[sa.ColumnElement[Any]] = [sa.cast(gather(lot.c[name]), sa.Text) for name in names]
-    return sa.select(*arrays, sa.func.max(lot.c.place))
+    batch = rows.subquery()
+    arrays: list[sa.ColumnElement[Any]] = [sa.cast(gather(batch.c[name]), sa.Text) for name in names]
+    return sa.select(*arrays, sa.func.max(batch.c.place))
 
 
 def _column(column: sa.Column[Any], dialect: str) -> sa.ColumnElement[Any]:
@@ -292,16 +295,16 @@ def _column(column: sa.Column[Any], dialect: str) -> sa.ColumnElement[Any]:
     return sa.cast(sa.extract("epoch", column) * 1_000_000, sa.BigInteger)
 
 
-#: Codes in one query; SQLite limits the number of parameters.
+#: The maximum number of codes in one query; SQLite limits the number of parameters.
 _LOT = 500
 
 
 def names_of(
     connection: sa.Connection, codes: Collection[str], *, at: datetime
 ) -> Mapping[str, str]:
-    """Return code → name of the office at the time ``at``, or its last one before if it closed.
+    """Map office codes to the office names at time ``at``, omitting unknown codes.
 
-    Unknown codes are left out.
+    A closed office has its last name.
     """
     found: dict[str, str] = {}
     wanted = sorted(set(codes))
@@ -327,21 +330,21 @@ def names_of(
 def successors_of(
     connection: sa.Connection, office_ids: Collection[str], *, at: datetime | None
 ) -> dict[str, str]:
-    """Return closed office → its successor at the time ``at``, for offices that merged into one."""
+    """Map each office that merged into a single office to its successor at time ``at``."""
     c = SUCCESSION.c
     into: dict[str, set[str]] = {}
-    waiting = set(office_ids)
-    while waiting:
-        lot = sorted(waiting)[:_LOT]
-        waiting -= set(lot)
+    pending = set(office_ids)
+    while pending:
+        batch = sorted(pending)[:_LOT]
+        pending -= set(batch)
         query = sa.select(c.office_id, c.successor_id).where(
-            c.office_id.in_(lot), c.until_version.is_(None), c.successor_id != c.office_id
+            c.office_id.in_(batch), c.until_version.is_(None), c.successor_id != c.office_id
         )
         if at is not None:
             query = query.where(c.effective_at <= at)
         for row in connection.execute(query):
             if row.successor_id not in into:
-                waiting.add(row.successor_id)
+                pending.add(row.successor_id)
             into.setdefault(row.office_id, set()).add(row.successor_id)
     found = {}
     for office_id in office_ids:
@@ -355,12 +358,12 @@ def successors_of(
 
 
 def holds(table: sa.Table, at: datetime) -> sa.ColumnElement[bool]:
-    """Return the condition that a fact is not corrected and is valid at the time ``at``."""
+    """Build an SQL condition that a directory fact is uncorrected and valid at time ``at``."""
     return sa.and_(began(table, at), sa.or_(table.c.valid_to.is_(None), table.c.valid_to > at))
 
 
 def began(table: sa.Table, at: datetime) -> sa.ColumnElement[bool]:
-    """Return the condition that a fact is not corrected and is or was valid by the time ``at``."""
+    """Build an SQL condition that a directory fact is uncorrected and began by time ``at``."""
     return sa.and_(
         table.c.until_version.is_(None),
         sa.or_(table.c.valid_from.is_(None), table.c.valid_from <= at),
@@ -386,12 +389,12 @@ def touched_offices(connection: sa.Connection, *, since: int, until: int) -> dic
             for office_id, version in rows:
                 touched[office_id] = max(version, touched.get(office_id, 0))
     if since == 0:  # leave out offices that were recorded by mistake and reverted
-        believed = set(
+        current = set(
             connection.scalars(
                 sa.select(OFFICE.c.office_id).where(OFFICE.c.until_version.is_(None))
             )
         )
-        return {office_id: v for office_id, v in touched.items() if office_id in believed}
+        return {office_id: v for office_id, v in touched.items() if office_id in current}
     return touched
 
 

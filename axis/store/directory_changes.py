@@ -1,4 +1,4 @@
-"""Writes changes of the directory: adds and retires facts, and raises the version.
+"""Record directory changes by adding and retiring facts and incrementing the version.
 
 The lock on the version's row serialises changes, so versions have no gaps, and every process that
 follows them sees each change once and completely.
@@ -37,20 +37,20 @@ from axis.store.engine import transaction
 from axis.store.tables.base import Instant
 from axis.store.tables.directory import DIRECTORY_CHANGE, DIRECTORY_SOURCE, DIRECTORY_VERSION
 
-#: Facts that are inserted at once.
+#: The number of facts inserted per batch.
 _LOT: Final = 5_000
 
-_MANY: Final = 1_000  #: after so many new facts of a type, the statistics of its table are renewed
+_MANY: Final = 1_000  #: a table is analysed after more new facts than this
 
 _ALL: Final = {**TABLES, **GROUP_TABLES}
 
 
 class Planned(Protocol):
-    """The result of planning: the change, and a summary of it."""
+    """A planned change to the directory, with a summary."""
 
     @property
     def change(self) -> Change:
-        """The facts to record."""
+        """The directory facts to add and retire."""
 
     def summary(self) -> Mapping[str, Any]:
         """Return the summary that is stored with the change and shown in the history."""
@@ -74,7 +74,7 @@ def lock_directory(connection: sa.Connection) -> int:
 
 
 def unwatched(_done: int, _total: int) -> None:
-    """Ignore the progress; the default."""
+    """Ignore progress reports; this is the default progress callback."""
 
 
 def record_change(
@@ -88,9 +88,10 @@ def record_change(
     facts: Mapping[str, Any] | None = None,
     progress: Progress = unwatched,
 ) -> int:
-    """Record a change, raise the version and return it; the caller holds :func:`lock_directory`.
+    """Record a directory change and return the new version.
 
-    ``progress`` is called with the number of recorded facts and their total.
+    The caller must hold :func:`lock_directory`. ``progress`` is called with the number of recorded
+    facts and their total.
 
     Raises:
         LookupError: a fact to retire is not valid; the plan was made on another version.
@@ -107,16 +108,17 @@ def record_change(
             facts=dict(facts or {}),
         )
     )
-    for table_of, retired in _by_type(change.retired).items():
-        _retire(connection, table_of, retired, version)
+    for fact_type, retired in _by_type(change.retired).items():
+        _retire(connection, fact_type, retired, version)
     added = _by_type(change.added)
     done = 0
-    for table_of, (table, names) in _ALL.items():  # offices first: the others refer to them
-        new = added.get(table_of, [])
+    # offices first, because other facts refer to them
+    for fact_type, (table, names) in _ALL.items():
+        new = added.get(fact_type, [])
         for start in range(0, len(new), _LOT):
-            lot = new[start : start + _LOT]
-            insert_rows(connection, table, [_row(table, names, fact, version) for fact in lot])
-            done += len(lot)
+            batch = new[start : start + _LOT]
+            insert_rows(connection, table, [_row(table, names, fact, version) for fact in batch])
+            done += len(batch)
             progress(done, len(change.added))
         if len(new) > _MANY and connection.dialect.name == "postgresql":
             # A snapshot is read in batches; with old statistics, each batch would sort the table.
@@ -189,14 +191,14 @@ def _retire(
                 where.append(table.c[name] == moment(value))
             else:
                 where.append(table.c[name] == value)
-        done = connection.execute(sa.update(table).where(*where).values(until_version=version))
-        if done.rowcount != 1:
-            raise LookupError(f"{done.rowcount} rows say {fact!r}")
+        result = connection.execute(sa.update(table).where(*where).values(until_version=version))
+        if result.rowcount != 1:
+            raise LookupError(f"{result.rowcount} rows say {fact!r}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecordedChange:
-    """A change of the directory: who recorded it, when and why."""
+    """The author, time and legal basis of a directory change."""
 
     version: int
     kind: str
@@ -207,7 +209,7 @@ class RecordedChange:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Believed:
-    """A fact, the change that recorded it, and the one that corrected it, if any."""
+    """A directory fact with the change that recorded it and any change that corrected it."""
 
     fact: Fact
     told: RecordedChange
@@ -215,9 +217,9 @@ class Believed:
 
 
 def history_of(connection: sa.Connection, office_id: str) -> list[Believed]:
-    """Return all facts about an office, corrected ones too, in the order of recording.
+    """Return all facts about an office, including corrected facts, in recording order.
 
-    They include facts of other offices that name this one as successor.
+    The result includes facts of other offices that name this office as their successor.
     """
     found: list[tuple[Fact, int, int | None]] = []
     for kind, (table, _) in TABLES.items():
@@ -249,21 +251,21 @@ def history_of(connection: sa.Connection, office_id: str) -> list[Believed]:
 
 
 def revoke_change(engine: sa.Engine, version: int, *, by: str, at: datetime, basis: str) -> int:
-    """Revert a change by recording the opposite one; return the new version.
+    """Revert a directory change by recording its inverse, and return the new version.
 
     Raises:
         AxisError: ``directory.change-unknown``: there is no such change.
         AxisError: ``directory.built-upon``: a later change depends on it.
     """
     with transaction(engine) as connection:
-        now = lock_directory(connection)
-        if not 0 < version <= now:
+        current = lock_directory(connection)
+        if not 0 < version <= current:
             raise AxisError("directory.change-unknown", version=version)
-        done = changes_between(connection, version - 1, version, groups=True)
-        directory = load_directory(connection, version=now)
-        change = Change(added=done.retired, retired=done.added)
+        original = changes_between(connection, version - 1, version, groups=True)
+        directory = load_directory(connection, version=current)
+        change = Change(added=original.retired, retired=original.added)
         _refuse_built_upon(directory, change, version)
-        # Delete the lines of an imported file, too; without them it can be imported again.
+        # Also delete the lines of an imported file, so that it can be imported again.
         connection.execute(
             sa.delete(DIRECTORY_SOURCE).where(DIRECTORY_SOURCE.c.since_version == version)
         )

@@ -1,4 +1,4 @@
-"""Reads and changes groups of addressees."""
+"""Read and change groups of addressees."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from axis.store.tables.directory import OFFICE_GROUP, OFFICE_GROUP_MEMBER
 
 
 def load_groups(connection: sa.Connection) -> Groups:
-    """Return all groups, as they are now."""
+    """Return all current groups of addressees."""
     return Groups(
         groups=list(rows_of(connection, GroupFact, OFFICE_GROUP.c.until_version.is_(None))),
         members=list(
@@ -28,9 +28,10 @@ def load_groups(connection: sa.Connection) -> Groups:
 def set_group(
     engine: sa.Engine, group_id: str, *, start: datetime, by: str, at: datetime, **wanted: Any
 ) -> tuple[GroupPlan, int]:
-    """Create or change a group from ``start`` on; return the plan and the new version.
+    """Create or change an office group as of ``start``; return the plan and new version.
 
-    ``wanted``: the name, rule, members and left_out of :func:`axis.directory.groups.plan_group`.
+    ``wanted`` contains the name, rule, members and left_out arguments of
+    :func:`axis.directory.groups.plan_group`.
 
     Raises:
         AxisError: ``group.bad-rule``: the rule cannot be read.

@@ -1,4 +1,7 @@
-"""Imports and exports the files of the reform of 1 July 2025 (provinces, communes, successions)."""
+"""Import and export the data files of Vietnam's administrative reform of 1 July 2025.
+
+The three files list the provinces, the communes and their successions.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +37,7 @@ from axis.store.tables.directory import DIRECTORY_SOURCE
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ImportedFiles:
-    """The result of importing the files."""
+    """The result of importing the province, commune and succession files."""
 
     provinces: int
     communes: int
@@ -53,11 +56,13 @@ def import_vn2025(
     dry_run: bool,
     progress: Progress = unwatched,
 ) -> ImportedFiles:
-    """Import the three files in one transaction. Idempotent.
+    """Import the 2025 province, commune and succession files in one transaction.
+
+    Repeating the import has no effect.
 
     Raises:
-        DirectoryRefusedError: the files contradict themselves, the directory, or what was imported
-            before; every reason is listed with file, line and column.
+        DirectoryRefusedError: the files contradict themselves, the directory or an earlier import.
+            Every problem is listed with its file, line and column.
     """
     problems = Problems()
     files = read_files(contents, problems)
@@ -97,7 +102,7 @@ def import_vn2025(
 
 
 def export_vn2025(connection: sa.Connection) -> dict[str, bytes]:
-    """Return the contents of the three files by name, from the current directory.
+    """Export the current directory as the three 2025 reform files, keyed by file name.
 
     Raises:
         AxisError: ``directory.never-imported``: the files were never imported.
@@ -110,11 +115,11 @@ def export_vn2025(connection: sa.Connection) -> dict[str, bytes]:
 
 
 def _compare(base: Directory, known: Sequence[Source], files: Files, problems: Problems) -> None:
-    """Report lines that differ from those imported before."""
+    """Report the lines of the files that differ from the earlier import."""
     lines = {PROVINCES: files.provinces, COMMUNES: files.communes, SUCCESSION: files.succession}
     for name, before in export_rows(base, known).items():
-        now = lines[name]
-        for row, line in zip(before, now, strict=False):
+        current = lines[name]
+        for row, line in zip(before, current, strict=False):
             for column, cell in line.cells.items():
                 if row.get(column) != cell:
                     problems.add(
@@ -127,14 +132,14 @@ def _compare(base: Directory, known: Sequence[Source], files: Files, problems: P
                             expected=row.get(column, ""),
                         )
                     )
-        if len(before) != len(now):
+        if len(before) != len(current):
             problems.add(
                 AxisError(
                     "directory.contradiction",
-                    place=Place(line=min(len(before), len(now)) + 2),
+                    place=Place(line=min(len(before), len(current)) + 2),
                     file=name,
                     column="the number of lines",
-                    got=len(now),
+                    got=len(current),
                     expected=len(before),
                 )
             )

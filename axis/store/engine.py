@@ -1,4 +1,4 @@
-"""Connects to the database, and makes sure that commits are as durable as receipts promise.
+"""Connect to the database and ensure that commits are durable.
 
 SQLite: write-ahead log with ``synchronous=FULL`` and one writer at a time (``BEGIN IMMEDIATE``).
 PostgreSQL: ``synchronous_commit`` and ``fsync`` must be on; a server without them is refused.
@@ -31,17 +31,17 @@ from axis.store.tables.trust import TRUST_VERSION
 from axis.store.tables.types import TYPE_CHANGE
 from axis.trust.file_modes import close_to_others
 
-#: A connection that was not used for so long is checked before its next use.
+#: A connection that has been idle for this long is checked before its next use.
 RESTED_S: Final = 1.0
 _USED_AT: Final = "axis used at"
 _CREATING: Final = threading.Lock()
 
 
 def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
-    """Return an engine for ``sqlite:///FILE`` or ``postgresql+psycopg://…``, not yet connected.
+    """Create a lazily connecting engine for ``sqlite:///FILE`` or ``postgresql+psycopg://…``.
 
-    The connection that was used last is used next, because it has prepared the usual statements.
-    One that has rested is checked before. Its errors, which are logged, show no values.
+    The most recently used connection is reused first, because it has prepared the usual statements.
+    An idle connection is checked before use. Errors are logged, so they show no parameter values.
     """
     if url.startswith("sqlite"):
         path = url.removeprefix("sqlite:///")
@@ -67,7 +67,10 @@ def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
 
 
 def _check_rested(engine: sa.Engine) -> None:
-    """Replace broken connections before they are used, without a round trip in each transaction."""
+    """Check idle connections on checkout, and replace them if they are broken.
+
+    This avoids a round trip in every transaction.
+    """
 
     def check(connection: Any, record: Any, _proxy: object) -> None:
         used_at = record.info.get(_USED_AT)
@@ -113,10 +116,10 @@ def transaction(engine: sa.Engine) -> Iterator[sa.Connection]:
     """Run the block in a transaction, which is durable when the block has ended.
 
     Raises:
-        DatabaseUnavailableError: the database cannot be reached, or went away; whether the
-            transaction took effect is unknown, and the caller repeats the work (all work is
+        DatabaseUnavailableError: the database cannot be reached, or the connection was lost. It is
+            unknown whether the transaction took effect, so the caller repeats the work (all work is
             idempotent).
-        SchemaOutdatedError: the schema is not that of this version.
+        SchemaOutdatedError: the schema does not match this version.
     """
     try:
         with engine.begin() as connection:
@@ -128,13 +131,13 @@ def transaction(engine: sa.Engine) -> Iterator[sa.Connection]:
 
 @contextmanager
 def reading(engine: sa.Engine) -> Iterator[sa.Connection]:
-    """Open a connection for queries that need no common snapshot.
+    """Open a connection for read queries that do not need a consistent snapshot.
 
     On PostgreSQL it is in autocommit mode: without begin and commit, a query is one round trip.
 
     Raises:
-        DatabaseUnavailableError: the database cannot be reached, or went away.
-        SchemaOutdatedError: the schema is not that of this version.
+        DatabaseUnavailableError: the database cannot be reached, or the connection was lost.
+        SchemaOutdatedError: the schema does not match this version.
     """
     if engine.dialect.name != "postgresql":
         with transaction(engine) as connection:
@@ -149,12 +152,11 @@ def reading(engine: sa.Engine) -> Iterator[sa.Connection]:
 
 
 def check_durability(engine: sa.Engine) -> None:
-    """Refuse a database that could lose a commit.
+    """Raise an error if the database is configured so that it could lose a commit.
 
     Raises:
         AxisError: ``store.unsafe``: PostgreSQL's ``fsync``, ``full_page_writes`` or
-            ``synchronous_commit``
-            is off (for this user, too), or SQLite does not sync.
+            ``synchronous_commit`` is off (globally or for this user), or SQLite does not sync.
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
@@ -177,11 +179,11 @@ _NOT_THERE: Final = frozenset({"42P01", "42703"})
 
 
 def _explain(engine: sa.Engine, error: DBAPIError) -> None:
-    """Translate an error of the database driver; return if there is no better explanation.
+    """Raise a specific error for a database driver error, or return if none applies.
 
     Raises:
         SchemaOutdatedError: a table or column is missing because the schema has another revision.
-        DatabaseUnavailableError: the database cannot be reached, or went away.
+        DatabaseUnavailableError: the database cannot be reached, or the connection was lost.
     """
     text = str(error.orig).strip()
     is_missing = getattr(error.orig, "sqlstate", None) in _NOT_THERE or text.startswith(
@@ -195,11 +197,11 @@ def _explain(engine: sa.Engine, error: DBAPIError) -> None:
 
 
 def _keep_private(path: str) -> None:
-    """Create a missing database for its owner alone, and close one that others could read.
+    """Create or restrict the SQLite database files so that only the owner can read them.
 
-    SQLite gives the files beside it its mode.
+    SQLite gives its auxiliary files the mode of the database file.
     """
-    with _CREATING, suppress(OSError):  # SQLite then says what is wrong
+    with _CREATING, suppress(OSError):  # SQLite then reports the problem
         # Never open a database that may be in use: closing any descriptor of a file releases all
         # POSIX locks of this process on it, and another process then deletes the write-ahead log.
         if not Path(path).exists():
@@ -236,7 +238,7 @@ UNSAFE: Final[Mapping[str, frozenset[str]]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Right:
-    """Whether a database user has a role."""
+    """The role membership and superuser status of a database user."""
 
     user: str  #: the user who connected, even if another role was set since
     has_role: bool
@@ -268,7 +270,7 @@ _VERSIONS: Final = sa.select(
 
 
 def reference_versions(connection: sa.Connection) -> tuple[int, int, int]:
-    """Return the versions of directory, certificates and message types; 0 while empty."""
+    """Return the versions of the directory, certificates and message types (0 if empty)."""
     directory, registry, types = connection.execute(_VERSIONS).one()
     return directory or 0, registry or 0, types or 0
 
@@ -283,13 +285,13 @@ _VERSION: Final = sa.table("alembic_version", sa.column("version_num"))
 
 @cache
 def head_revision() -> str:
-    """Return the revision that this version needs: the last one in the migrations."""
-    said: dict[str, set[str]] = {"revision": set(), "down_revision": set()}
+    """Return the latest migration revision, which this version of the software requires."""
+    declared: dict[str, set[str]] = {"revision": set(), "down_revision": set()}
     for file in files("migrations").joinpath("versions").iterdir():
         if file.name.endswith(".py"):
             for name, revision in _SAYS.findall(file.read_text(encoding="utf-8")):
-                said[name].add(revision)
-    heads = said["revision"] - said["down_revision"]
+                declared[name].add(revision)
+    heads = declared["revision"] - declared["down_revision"]
     return heads.pop() if len(heads) == 1 else "empty"
 
 
@@ -302,9 +304,9 @@ def current_revision(connection: sa.Connection) -> str | None:
 
 
 def refuse_other_revision(engine: sa.Engine, error: BaseException) -> None:
-    """Raise if the schema has another revision, which explains a missing table or column.
+    """Raise an error if a schema revision mismatch explains a missing table or column.
 
-    If it returns, ``error`` is our own bug.
+    If this function returns, ``error`` is caused by a bug in the axis.
 
     Raises:
         SchemaOutdatedError: the schema has another revision.

@@ -1,4 +1,4 @@
-"""Enrolments of office systems: one row for each enrolment code that was issued."""
+"""Store the enrollments of office systems, with one row for each issued enrollment code."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from axis.store.tables.webhooks import ENROLLMENT
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Enrollment:
-    """The enrolment of a system for an office."""
+    """The stored enrollment of a system for an office."""
 
     id: str
     digest: bytes  #: SHA-256 of the secret part of the code
@@ -31,39 +31,39 @@ class Enrollment:
     decided_by: str | None = None
     why: str | None = None
     token_id: str | None = None  #: the token in use
-    former_token_id: str | None = None  #: the one that it replaced; its agent may still use it
-    office_id: str | None = None  #: None: offered by a version that kept only the code
+    former_token_id: str | None = None  #: the replaced token, which the agent may still use
+    office_id: str | None = None  #: None if created by a version that stored only the code
 
 
 def add_enrollment(connection: sa.Connection, enrollment: Enrollment) -> None:
-    """Insert a new enrolment."""
+    """Insert a new enrollment."""
     connection.execute(sa.insert(ENROLLMENT).values(**_values(enrollment)))
 
 
 def save_enrollment(connection: sa.Connection, enrollment: Enrollment) -> None:
-    """Update an enrolment."""
+    """Update an enrollment."""
     connection.execute(
         sa.update(ENROLLMENT).where(ENROLLMENT.c.id == enrollment.id).values(**_values(enrollment))
     )
 
 
 def enrollment_by_id(connection: sa.Connection, enrollment_id: str) -> Enrollment | None:
-    """Return an enrolment, locked until the transaction ends; None if there is none."""
+    """Lock and return an enrollment by its ID, or return None."""
     query = sa.select(ENROLLMENT).where(ENROLLMENT.c.id == enrollment_id).with_for_update()
     row = connection.execute(query).first()
     return None if row is None else _enrollment(row)
 
 
 def enrollment_of_token(connection: sa.Connection, token_id: str) -> Enrollment | None:
-    """Return the enrolment that a token in use belongs to, locked until the transaction ends."""
+    """Lock and return the enrollment that a current or replaced token belongs to."""
     c = ENROLLMENT.c
-    mine = sa.or_(c.token_id == token_id, c.former_token_id == token_id)
-    row = connection.execute(sa.select(ENROLLMENT).where(mine).with_for_update()).first()
+    matches = sa.or_(c.token_id == token_id, c.former_token_id == token_id)
+    row = connection.execute(sa.select(ENROLLMENT).where(matches).with_for_update()).first()
     return None if row is None else _enrollment(row)
 
 
 def list_enrollments(connection: sa.Connection) -> list[Enrollment]:
-    """Return all enrolments, the newest first."""
+    """Return all enrollments, newest first."""
     query = sa.select(ENROLLMENT).order_by(ENROLLMENT.c.created_at.desc(), ENROLLMENT.c.id)
     return [_enrollment(row) for row in connection.execute(query)]
 

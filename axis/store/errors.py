@@ -6,12 +6,12 @@ from axis.errors import AxisError
 
 
 class DatabaseUnavailableError(AxisError):
-    """The database cannot be reached now; what was under way may or may not have taken effect."""
+    """The database is unreachable; the current operation may or may not have taken effect."""
 
     code = "store.unavailable"
 
 
 class SchemaOutdatedError(AxisError):
-    """The tables are not those that this version works with."""
+    """The database schema does not match this version of the software."""
 
     code = "store.schema-outdated"

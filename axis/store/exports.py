@@ -1,4 +1,4 @@
-"""Records exports in the ledger, also for database users with read-only rights."""
+"""Record exports in the ledger, even for read-only database users."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from axis.store.ledger import append
 
 
 def record_export(connection: sa.Connection, entry: SealedEntry) -> None:
-    """Add the ledger entry of an export to the inbox. Idempotent.
+    """Add the ledger entry for an export to the ledger inbox, idempotently.
 
     On PostgreSQL this calls a function that runs with its owner's rights and accepts only such
     entries, so that an auditor needs no write access.

@@ -1,4 +1,4 @@
-"""Looks for contradictions in the database; each query returns only the violating rows."""
+"""Find violations of the database invariants; each query returns only violating rows."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ import sqlalchemy as sa
 
 from axis.store.tables.delivery import PACKAGE
 
-#: Name of a contradiction → the query that returns the ids of violating rows.
+#: Name of a violation → the query that returns the IDs of the violating rows.
 CONTRADICTIONS: Final[Mapping[str, str]] = {
-    # I1 what was accepted goes somewhere
+    # I1: every accepted package is delivered somewhere
     "accepted-without-delivery": """
         select p.id from package p where p.accepted
         and not exists (select 1 from delivery d where d.package_id = p.id)""",
@@ -20,14 +20,14 @@ CONTRADICTIONS: Final[Mapping[str, str]] = {
         select d.id from delivery d where
         not exists (select 1 from ledger_entry e where e.entry_id = d.last_entry)
         and not exists (select 1 from ledger_inbox i where i.entry_id = d.last_entry)""",
-    # I2 nothing has its effect twice
+    # I2: no effect happens twice
     "delivered-twice": """
         select min(cast(d.id as varchar(36))) from delivery d join package p on p.id = d.package_id
         where d.state = 'confirmed' and d.redirect_of is null
         group by p.system_id, p.digest, d.address having count(*) > 1""",
     "entry-twice": """
         select entry_id from ledger_entry group by entry_id having count(*) > 1""",
-    # I3 nothing comes from nothing
+    # I3: every record has a valid origin
     "delivery-of-a-refused-package": """
         select d.id from delivery d join package p on p.id = d.package_id where not p.accepted""",
     "entry-without-package": """
@@ -36,7 +36,7 @@ CONTRADICTIONS: Final[Mapping[str, str]] = {
     "request-without-package": """
         select r.delivery_id from change_request r join package p on p.id = r.package_id
         where not p.accepted""",
-    # I6 what happened, happened in its order
+    # I6: events happen in order
     "state-without-its-instant": """
         select d.id from delivery d where
         (d.state = 'confirmed' and (d.confirmed_at is null or d.fetched_at is null))
@@ -52,7 +52,7 @@ CONTRADICTIONS: Final[Mapping[str, str]] = {
     "redirected-without-another": """
         select d.id from delivery d where d.state = 'redirected'
         and not exists (select 1 from delivery o where o.redirect_of = d.id)""",
-    # I7 nobody is refused in silence
+    # I7: every refusal has a reason
     "refused-without-reason": """
         select p.id from package p where not p.accepted and p.refusal is null""",
     "accepted-with-reason": """
@@ -83,7 +83,7 @@ def missing_entries(connection: sa.Connection, entry_ids: Mapping[UUID, UUID]) -
 def packages_after(
     connection: sa.Connection, last: UUID | None, *, limit: int
 ) -> list[sa.Row[Any]]:
-    """Return ids, digests, sizes and verdicts of packages in the order of their ids."""
+    """Return a page of package IDs, digests, sizes and verdicts, sorted by ID."""
     query = sa.select(
         PACKAGE.c.id,
         PACKAGE.c.digest,

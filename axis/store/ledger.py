@@ -1,4 +1,4 @@
-"""Appends ledger entries, sequences them into the log, and reads them.
+"""Append ledger entries, sequence them into the log, and read them.
 
 Workers append to the inbox, in the transaction that the entry reports. Only the notary sequences:
 one statement moves rows from the inbox to the log, as long as the notary's epoch is the current
@@ -87,7 +87,7 @@ select null, null, {_NAMES}, position from ledger_inbox where package_id = any(%
 order by 1 nulls last, {len(_LOGGED) + 1}
 """  # noqa: S608  constants only
 
-#: Built once, because the notary asks it several times a second.
+#: Built once, because the notary runs it several times a second.
 _ANY_WAITING: Final = sa.select(LEDGER_INBOX.c.position).limit(1)
 
 _LEAVES: Final = """
@@ -97,7 +97,7 @@ where log = %b and leaf_index >= %b and leaf_index < %b order by leaf_index
 
 
 class Moved(NamedTuple):
-    """The result of :func:`sequence`."""
+    """The result of moving entries from the ledger inbox to the log."""
 
     taken: int  #: rows removed from the inbox, duplicates included; 0 if it was empty
     placed: int  #: entries added to the log
@@ -105,15 +105,19 @@ class Moved(NamedTuple):
 
 
 def new_entries(entries: Sequence[SealedEntry]) -> NewRows:
-    """Return the rows of entries about new packages on PostgreSQL.
+    """Build the rows for a PostgreSQL bulk insert of ledger entries about new packages.
 
-    They cannot be in the inbox yet, so they need not be compared with it as by :func:`append`.
+    These entries cannot be in the inbox yet, so the duplicate check of :func:`append` is not
+    needed.
     """
     return NewRows(LEDGER_INBOX.name, _TYPES, [_VALUES(entry) for entry in entries])
 
 
 def append(connection: sa.Connection, entries: Sequence[SealedEntry]) -> None:
-    """Append entries to the inbox, in the caller's transaction and in this order. Idempotent."""
+    """Append entries to the ledger inbox, in order and idempotently.
+
+    The entries are written in the caller's transaction.
+    """
     if not entries:
         return
     if connection.dialect.name == "postgresql":
@@ -188,17 +192,17 @@ def latest_log(connection: sa.Connection) -> int | None:
 
 
 def waiting(connection: sa.Connection) -> int:
-    """Return the number of entries in the inbox."""
+    """Return the number of entries in the ledger inbox."""
     return connection.scalar(sa.select(sa.func.count()).select_from(LEDGER_INBOX)) or 0
 
 
 def has_waiting(connection: sa.Connection) -> bool:
-    """Tell whether there is an entry in the inbox."""
+    """Return whether the ledger inbox contains any entries."""
     return connection.scalar(_ANY_WAITING) is not None
 
 
 def entries_of(connection: sa.Connection, package_ids: Collection[UUID]) -> list[LoggedEntry]:
-    """Return all entries about packages: first those in the log, in order, then the inbox."""
+    """Return all ledger entries about packages, sequenced entries first and in order."""
     if connection.dialect.name == "postgresql":
         ids = list(package_ids)
         rows = connection.exec_driver_sql(_ABOUT, (ids, ids)).fetchall()
@@ -218,7 +222,7 @@ def entries_of(connection: sa.Connection, package_ids: Collection[UUID]) -> list
         .where(LEDGER_INBOX.c.package_id.in_(package_ids))
         .order_by(LEDGER_INBOX.c.position)
     )
-    waits = [_logged(row) for row in connection.execute(query)]
+    pending = [_logged(row) for row in connection.execute(query)]
     logged = [
         _logged(row)
         for row in connection.execute(
@@ -228,7 +232,7 @@ def entries_of(connection: sa.Connection, package_ids: Collection[UUID]) -> list
         )
     ]
     known = {entry.entry_id for entry in logged}
-    return logged + [entry for entry in waits if entry.entry_id not in known]
+    return logged + [entry for entry in pending if entry.entry_id not in known]
 
 
 def entry_at(connection: sa.Connection, log: int, leaf_index: int) -> LoggedEntry | None:
@@ -242,7 +246,7 @@ def entry_at(connection: sa.Connection, log: int, leaf_index: int) -> LoggedEntr
 
 
 def entry_by_id(connection: sa.Connection, entry_id: UUID) -> LoggedEntry | None:
-    """Return the entry with an id, if it is in the log already."""
+    """Return a ledger entry by its ID, or None if it is not in the log yet."""
     row = connection.execute(
         sa.select(LEDGER_ENTRY).where(LEDGER_ENTRY.c.entry_id == entry_id)
     ).first()
@@ -269,7 +273,7 @@ def entries_between(
 def entries_in_bulk(
     connection: sa.Connection, log: int, start: int, stop: int
 ) -> list[LoggedEntry]:
-    """Return the entries from index ``start`` to before ``stop``, all at once; faster."""
+    """Return the log entries from index ``start`` to before ``stop`` in one fast query."""
     if connection.dialect.name != "postgresql":
         return list(entries_between(connection, log, start, stop, chunk=stop - start or 1))
     driver: Any = connection.connection.driver_connection
@@ -279,7 +283,10 @@ def entries_in_bulk(
 
 
 def plain_rows(connection: sa.Connection, log: int, start: int, stop: int) -> list[PlainRow]:
-    """Return the rows from index ``start`` to before ``stop`` for :func:`examine_rows`."""
+    """Return raw log rows from index ``start`` to before ``stop`` for verification.
+
+    The rows are the input of :func:`examine_rows`.
+    """
     if connection.dialect.name != "postgresql":
         return [plain(row) for row in entries_in_bulk(connection, log, start, stop)]
     driver: Any = connection.connection.driver_connection
@@ -291,7 +298,7 @@ def plain_rows(connection: sa.Connection, log: int, start: int, stop: int) -> li
 def leaves_between(
     engine: sa.Engine, log: int, start: int, stop: int, *, chunk: int
 ) -> Iterator[bytes]:
-    """Yield the entries' bytes from index ``start`` on, up to ``stop`` or the first gap."""
+    """Yield the leaf bytes of log entries from ``start`` until ``stop`` or the first gap."""
     expected = start
     for low in range(start, stop, chunk):
         high = min(low + chunk, stop)
@@ -329,7 +336,7 @@ def _leaves(
 
 
 def open_log(connection: sa.Connection, log: int, first: SealedEntry | None) -> None:
-    """Create a log with ``first`` as entry 0. The caller has locked the notary's row."""
+    """Create a ledger log with ``first`` as entry 0, under the caller's notary lock."""
     connection.execute(sa.insert(LEDGER_HEAD).values(log=log, size=0 if first is None else 1))
     if first is not None:
         row = {name: getattr(first, name) for name in _COLUMNS}
@@ -339,7 +346,10 @@ def open_log(connection: sa.Connection, log: int, first: SealedEntry | None) -> 
 def _sequence_in_steps(
     connection: sa.Connection, log: int, size: int, limit: int
 ) -> tuple[int, int]:
-    """Do the same as :data:`_SEQUENCE` on SQLite, which cannot insert deleted rows."""
+    """Move inbox entries to the log with several statements, as SQLite requires.
+
+    This is equivalent to :data:`_SEQUENCE`; SQLite cannot insert the rows that a statement deletes.
+    """
     taken = connection.execute(
         sa.select(LEDGER_INBOX).order_by(LEDGER_INBOX.c.position).limit(limit)
     ).all()

@@ -1,4 +1,4 @@
-"""A lock across machines, so that only one notary, or one clock, is active.
+"""A lock across machines, so that only one notary and one scheduler are active.
 
 PostgreSQL: an advisory lock in its own session, which the server releases when the process dies.
 SQLite: a lock on a file next to the database, which the kernel releases when the process dies.
@@ -30,7 +30,7 @@ _ADVISORY_KEYS: Final = {
 
 
 class Lock:
-    """A lock that is held; it is lost if the connection to the database is lost."""
+    """A held lock on a process role, which is lost if the database connection is lost."""
 
     def __init__(self, engine: sa.Engine, connection: sa.Connection | None) -> None:
         self._engine = engine
@@ -45,27 +45,27 @@ class Lock:
         if self._connection is not None:
             self.ask(lambda connection: connection.exec_driver_sql("select 1"))
 
-    def ask(self, question: Callable[[sa.Connection], T]) -> T:
-        """Return the answer to a query in the session with the lock, which checks the lock too.
+    def ask(self, query: Callable[[sa.Connection], T]) -> T:
+        """Run a query in the session that holds the lock, which also verifies the lock.
 
         Raises:
             DatabaseUnavailableError: the session was closed.
         """
         if self._connection is None:
             with reading(self._engine) as connection:
-                return question(connection)
+                return query(connection)
         try:
-            return question(self._connection)
+            return query(self._connection)
         except DBAPIError as error:
             raise DatabaseUnavailableError(reason=str(error.orig).strip()) from error
 
 
 @contextmanager
 def hold_lock(engine: sa.Engine, office: str = "notary") -> Iterator[Lock]:
-    """Context manager that holds the lock of a role, ``notary`` or ``clock``.
+    """Hold the lock of a process role (``notary`` or ``clock``) for the block.
 
     Raises:
-        NotaryBusyError: another process or thread holds it.
+        NotaryBusyError: another process or thread holds the lock.
         DatabaseUnavailableError: the database cannot be reached.
     """
     if engine.dialect.name == "postgresql":
@@ -122,9 +122,9 @@ def held_from(engine: sa.Engine, office: str) -> str | None:
     return address
 
 
-def _lock_file(engine: sa.Engine, office: str) -> Path:
+def _lock_file(engine: sa.Engine, role: str) -> Path:
     name = (engine.url.database or "").removeprefix("file:").partition("?")[0]
-    return Path(f"{unquote(name)}.{office}")
+    return Path(f"{unquote(name)}.{role}")
 
 
 @contextmanager

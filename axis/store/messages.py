@@ -1,6 +1,6 @@
-"""Messages of types beyond edXML's own, their revisions, and the cases that packages belong to.
+"""Store messages of non-edXML types, their revisions, and the cases of packages.
 
-A case ("story") is identified by a message type and a key, such as the code of a task.
+A case (table ``story``) is identified by a message type and a key, such as the code of a task.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ Series = tuple[str, str, str]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MessageRecord:
-    """The data of a message in addition to its package."""
+    """The message-specific data that is stored in addition to a package."""
 
     package_id: UUID
     type: str
@@ -41,7 +41,7 @@ class MessageRecord:
 
 @dataclass(frozen=True, slots=True)
 class Revision:
-    """A revision that was accepted."""
+    """An accepted revision of a message."""
 
     number: int
     package_id: UUID
@@ -49,7 +49,7 @@ class Revision:
 
 
 def add_messages(connection: sa.Connection, messages: Sequence[MessageRecord]) -> None:
-    """Record messages.
+    """Insert the message records of accepted packages.
 
     Raises:
         sqlalchemy.exc.IntegrityError: another process accepted one of the revisions meanwhile; the
@@ -74,7 +74,7 @@ def add_stories(
 def revisions_of(
     connection: sa.Connection, series: Iterable[Series]
 ) -> dict[Series, list[Revision]]:
-    """Return the accepted revisions of each series, in order."""
+    """Return the accepted revisions of each message series, in order."""
     wanted = set(series)
     c = MESSAGE.c
     query = (
@@ -97,7 +97,7 @@ def revisions_of(
 def messages_by_id(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, MessageRecord]:
-    """Return those of the packages that are messages."""
+    """Return the message records of the given packages, omitting packages without one."""
     names = MessageRecord.__slots__
     query = sa.select(*(MESSAGE.c[name] for name in names)).where(
         MESSAGE.c.package_id.in_(package_ids)
@@ -122,7 +122,7 @@ def stories_of(
 def packages_in(
     connection: sa.Connection, stories: Collection[tuple[str, str]], *, limit: int
 ) -> list[UUID]:
-    """Return the packages that belong to any of the cases."""
+    """Return the IDs of the packages that belong to any of the given cases."""
     if not stories:
         return []
     either = sa.or_(
@@ -140,7 +140,7 @@ def stories_named(connection: sa.Connection, key: str) -> list[tuple[str, str]]:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Open:
-    """A message that did not reach a receiver yet, or was refused and not sent again."""
+    """A message that has not reached a receiver yet, or was refused and not resent."""
 
     type: str
     number: str | None
@@ -150,14 +150,14 @@ class Open:
     sender_office: str | None
     recipient: str | None  #: None if it was refused
     since: datetime
-    state: str  #: of the delivery, or ``refused``
-    cause: str | None  #: of the delivery, or the refusal's code
+    state: str  #: the state of the delivery, or ``refused``
+    cause: str | None  #: the cause of the delivery's state, or the refusal's code
     package_id: UUID
-    facts: Mapping[str, Any]  #: of the refusal, for its message
+    facts: Mapping[str, Any]  #: the facts of the refusal, for its error message
 
 
 def unsynced(connection: sa.Connection, name: str, *, refused_since: datetime) -> Iterator[Open]:
-    """Yield the messages of a type that did not reach a receiver: unfinished ones, then refused.
+    """Yield the undelivered messages of a type, first unfinished and then refused messages.
 
     Both groups are sorted by time, oldest first.
 
@@ -166,7 +166,7 @@ def unsynced(connection: sa.Connection, name: str, *, refused_since: datetime) -
         name: the message type.
         refused_since: messages that were refused earlier are left out.
     """
-    under_way = (
+    unfinished = (
         sa.select(
             MESSAGE.c.revision,
             MESSAGE.c.step,
@@ -185,7 +185,7 @@ def unsynced(connection: sa.Connection, name: str, *, refused_since: datetime) -
         .where(DELIVERY.c.state.in_(UNFINISHED), MESSAGE.c.type == name)
         .order_by(DELIVERY.c.routed_at, DELIVERY.c.id)
     )
-    for row in connection.execute(under_way):
+    for row in connection.execute(unfinished):
         yield Open(
             type=name,
             number=row.order_key or row.sign,
@@ -234,11 +234,11 @@ def unsynced(connection: sa.Connection, name: str, *, refused_since: datetime) -
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Refused:
-    """Number of refused packages with the same sender, type and cause that were not sent again."""
+    """The number of refused and not resent packages with one sender, type and cause."""
 
     type: str
     sender: str  #: the sender code in the packages
-    code: str  #: of the refusal
+    code: str  #: the error code of the refusal
     packages: int
 
 
@@ -278,7 +278,7 @@ def refused_in(
     found: dict[tuple[str, str, str], tuple[str, str, str]] = {}
     for number, row in enumerate(connection.execute(query.order_by(at))):
         code, sender = row.refusal["code"], row.sender or ""
-        if code != "order.revision-known":  # else an accepted message has the same content
+        if code != "order.revision-known":  # otherwise an accepted message has the same content
             found[row.kind, sender, row.document_id or str(number)] = (row.kind, sender, code)
     return [
         Refused(type=kind, sender=sender, code=code, packages=packages)

@@ -1,4 +1,4 @@
-"""Migrates the database schema, and checks that it has the revision that this version needs.
+"""Migrate the database schema, and check that it has the required revision.
 
 Every process checks the revision when it starts. Alembic, which takes a tenth of a second to
 import, is imported only to change or compare the schema.
@@ -43,7 +43,7 @@ def check(engine: sa.Engine) -> None:
     """Check that the schema has the revision that this version needs.
 
     Raises:
-        SchemaOutdatedError: it is older or newer.
+        SchemaOutdatedError: the schema is older or newer.
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
@@ -62,9 +62,9 @@ def differences(engine: sa.Engine) -> list[Any]:
 
     with transaction(engine) as connection:
 
-        def is_ours(thing: Any, _name: object, kind: str, *_: object) -> bool:
-            """Skip indexes that exist on the other database only."""
-            only = thing.info.get("only") if kind == "index" else None
+        def is_ours(schema_item: Any, _name: object, kind: str, *_: object) -> bool:
+            """Skip indexes that are defined only for another database dialect."""
+            only = schema_item.info.get("only") if kind == "index" else None
             return only in (None, connection.dialect.name)
 
         context = MigrationContext.configure(

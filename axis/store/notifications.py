@@ -1,4 +1,4 @@
-"""Finds the deliveries that systems must be notified of through their queues."""
+"""Find the deliveries that systems must be notified of through their queues."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _OPEN = (State.ROUTED.value, State.FETCHED.value)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PendingNotification:
-    """A delivery to notify its system of, with the package data for the notice."""
+    """A delivery whose system must be notified, with the package data for the notice."""
 
     delivery: Delivery
     digest: bytes
@@ -40,7 +40,7 @@ def pending_notifications(
     packages: Collection[UUID] = (),
     deliveries: Collection[UUID] = (),
 ) -> list[PendingNotification]:
-    """Return the open deliveries of packages, or those with these ids."""
+    """Return the open deliveries that match the given package IDs or delivery IDs."""
     query = _query().where(
         sa.or_(DELIVERY.c.package_id.in_(packages), DELIVERY.c.id.in_(deliveries))
     )
@@ -51,7 +51,10 @@ def pending_notifications(
 def never_notified(
     connection: sa.Connection, system_id: str, *, before: datetime, limit: int
 ) -> list[PendingNotification]:
-    """Return deliveries without a notice, routed before a time: express first, then oldest."""
+    """Return a system's deliveries routed before a given time that have no notice yet.
+
+    Express deliveries come first, and each lane is sorted oldest first.
+    """
     query = (
         _query()
         .where(DELIVERY.c.system_id == system_id, DELIVERY.c.offered_at.is_(None))
@@ -65,7 +68,7 @@ def never_notified(
 def unconfirmed(
     connection: sa.Connection, system_id: str, *, before: datetime, limit: int
 ) -> list[PendingNotification]:
-    """Return deliveries whose last notice was published before a time and that are unconfirmed."""
+    """Return a system's unconfirmed deliveries that were last notified before a given time."""
     query = (
         _query()
         .where(DELIVERY.c.system_id == system_id, DELIVERY.c.offered_at < before)
@@ -92,7 +95,7 @@ def open_after(
 
 
 def count_open(connection: sa.Connection, system_ids: Collection[str]) -> Mapping[str, int]:
-    """Return system id → number of open deliveries."""
+    """Return the number of open deliveries for each system."""
     query = (
         sa.select(DELIVERY.c.system_id, sa.func.count())
         .where(DELIVERY.c.state.in_(_OPEN), DELIVERY.c.system_id.in_(system_ids))
@@ -121,7 +124,7 @@ def _pending(row: sa.Row[Any]) -> PendingNotification:
 def still_waiting(
     connection: sa.Connection, system_id: str, delivery_ids: Collection[UUID]
 ) -> Mapping[UUID, ListedDelivery]:
-    """Return those of the deliveries that still wait for the system, with their package data."""
+    """Return the given deliveries that are still open for a system, with package data."""
     query = (
         sa.select(*WAITING_COLUMNS)
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
@@ -132,7 +135,7 @@ def still_waiting(
 
 
 def systems_receiving_by(connection: sa.Connection, receives_by: ReceivesBy) -> frozenset[str]:
-    """Return the systems that receive deliveries in this way and are not closed."""
+    """Return the systems that use a given delivery method and are not closed."""
     query = sa.select(SYSTEM.c.system_id).where(
         SYSTEM.c.until_version.is_(None),
         SYSTEM.c.receives_by == receives_by.value,
@@ -142,7 +145,7 @@ def systems_receiving_by(connection: sa.Connection, receives_by: ReceivesBy) -> 
 
 
 def way_of_system(connection: sa.Connection, system_id: str) -> ReceivesBy | None:
-    """Return how a system receives deliveries; None if there is no such system."""
+    """Return the delivery method of a system, or None if there is no such system."""
     query = sa.select(SYSTEM.c.receives_by).where(
         SYSTEM.c.until_version.is_(None), SYSTEM.c.system_id == system_id
     )
@@ -151,7 +154,7 @@ def way_of_system(connection: sa.Connection, system_id: str) -> ReceivesBy | Non
 
 
 def count_waiting(connection: sa.Connection, system_id: str) -> Mapping[str, int]:
-    """Return how many deliveries wait for a system, by message type."""
+    """Return the number of open deliveries of a system, by message type."""
     query = (
         sa.select(PACKAGE.c.kind, sa.func.count())
         .join(DELIVERY, PACKAGE.c.id == DELIVERY.c.package_id)
@@ -164,7 +167,7 @@ def count_waiting(connection: sa.Connection, system_id: str) -> Mapping[str, int
 def deliveries_between(
     connection: sa.Connection, system_id: str, first: UUID, last: UUID
 ) -> list[UUID]:
-    """Return at most two deliveries of a system with ids in a range, to see if one id is unique."""
+    """Return at most two of a system's delivery IDs in a range, to test for uniqueness."""
     query = sa.select(DELIVERY.c.id).where(
         DELIVERY.c.id.between(first, last), DELIVERY.c.system_id == system_id
     )
@@ -174,7 +177,7 @@ def deliveries_between(
 def packages_between(
     connection: sa.Connection, system_id: str, first: UUID, last: UUID
 ) -> list[UUID]:
-    """Return at most two packages sent by a system with ids in a range, to see if one is unique."""
+    """Return at most two of a system's package IDs in a range, to test for uniqueness."""
     query = sa.select(PACKAGE.c.id).where(
         PACKAGE.c.id.between(first, last), PACKAGE.c.system_id == system_id
     )
@@ -233,7 +236,7 @@ _MAILBOXES: Final = sa.select(_WAITING).select_from(_SYSTEMS.join(_WAITING, sa.t
 def judged_packages(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, tuple[Package, list[Delivery]]]:
-    """Return those of the packages that have a verdict, each with its deliveries."""
+    """Return the given packages that have a verdict, each with its deliveries."""
     found: dict[UUID, tuple[Package, list[Delivery]]] = {
         row.id: (package_of(row), [])
         for row in connection.execute(_PACKAGES, {"ids": list(package_ids)})
@@ -248,7 +251,7 @@ def judged_packages(
 def mailboxes(
     connection: sa.Connection, system_ids: Sequence[str], *, limit: int
 ) -> dict[str, list[ListedDelivery]]:
-    """Return the deliveries that wait for each system, at most ``limit``: express first."""
+    """Return up to ``limit`` pending deliveries for each system, express lane first."""
     found: dict[str, list[ListedDelivery]] = {system_id: [] for system_id in system_ids}
     if connection.dialect.name == "postgresql":
         rows = connection.execute(_MAILBOXES, {"systems": list(found), "limit": limit})
@@ -264,7 +267,7 @@ def mailboxes(
 def newest_open(
     connection: sa.Connection, system_ids: Collection[str]
 ) -> dict[str, tuple[object, ...]]:
-    """Return for each system when the newest open delivery of each lane was routed.
+    """Return, for each system, the routing time of the newest open delivery in each lane.
 
     The times are raw database values, and only good for comparison with each other.
     """

@@ -1,4 +1,4 @@
-"""Finds confirmed copies and failed deliveries of packages, and resets their notifications."""
+"""Find confirmed copies and failed deliveries of packages, and reset their notifications."""
 
 from __future__ import annotations
 
@@ -39,13 +39,13 @@ def kept_for_others(connection: sa.Connection, deliveries: Collection[Delivery])
 
 
 def ended_without(connection: sa.Connection, package_ids: Collection[UUID]) -> list[Delivery]:
-    """Return the deliveries that ended without the office having the document, locked.
+    """Lock and return the deliveries that ended without the office keeping the document.
 
-    They include those that the office returned: by status 02, or by agreeing to a recall (15) that
-    came after the document.
+    This includes deliveries that the office returned, either with status 02 or by agreeing (status
+    15) to a recall that came after the document.
     """
     c, request = DELIVERY.c, CHANGE_REQUEST.c
-    over = [state.value for state in OVER - {State.REDIRECTED}]
+    final_states = [state.value for state in OVER - {State.REDIRECTED}]
     given_back = sa.exists().where(
         request.target_package_id == c.package_id,
         request.delivery_id == c.id,
@@ -59,7 +59,7 @@ def ended_without(connection: sa.Connection, package_ids: Collection[UUID]) -> l
     )
     query = (
         sa.select(DELIVERY)
-        .where(c.package_id.in_(package_ids), sa.or_(c.state.in_(over), returned))
+        .where(c.package_id.in_(package_ids), sa.or_(c.state.in_(final_states), returned))
         .order_by(c.id)
         .with_for_update()
     )
@@ -69,9 +69,10 @@ def ended_without(connection: sa.Connection, package_ids: Collection[UUID]) -> l
 def returned_at(
     connection: sa.Connection, deliveries: Collection[Delivery]
 ) -> dict[UUID, datetime]:
-    """Return when the axis received what took a document back from its office, by delivery.
+    """Return, for each delivery, the time at which its document was recalled or returned.
 
-    This is the recall that stopped it, the answer 15 to a recall, or the status 02.
+    This is when the axis received the recall that stopped the delivery, the answer 15 to a recall,
+    or the status 02.
     """
     request, c = CHANGE_REQUEST.c, PACKAGE.c
     packages = {delivery.package_id for delivery in deliveries}
@@ -100,9 +101,9 @@ def returned_at(
 
 
 def begin_anew(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:
-    """Forget all notifications of deliveries, which then wait as if they were new.
+    """Reset the notifications of deliveries, so that they are treated as new.
 
-    Another axis receives them once more, and a webhook is notified of them again.
+    The deliveries are then forwarded to another axis, or pushed to a webhook, once more.
     """
     forget_relayed(connection, delivery_ids)
     forget_pushes(connection, delivery_ids)

@@ -1,4 +1,4 @@
-"""The packages that were judged, with their verdicts."""
+"""Store and query validated packages and their verdicts."""
 
 from __future__ import annotations
 
@@ -35,8 +35,9 @@ _NAMES: Final = tuple(name for name in Package.__slots__ if name != "refusal")
 _PLAIN: Final = attrgetter(*_NAMES)
 _JUDGED: Final = among(PACKAGE, ("id", "accepted", "received_at"), locked=False)
 _SENDERS: Final = among(PACKAGE, ("id", "system_id"), locked=False)
-# Arrays stand in subqueries, which hide their length from the planner. It would otherwise find a
-# short array cheaper than its prepared plan, and plan again each time: ten times the work of a run.
+# The arrays are in subqueries, which hide their length from the planner. It would otherwise rate a
+# short array cheaper than its prepared plan and plan again each time, which costs ten times as much
+# as running the query.
 _EARLIER: Final = """
 select wanted.name, wanted.sender, package.id
 from (
@@ -65,11 +66,11 @@ select count(pg_advisory_xact_lock({_DOCUMENT_IDS}, key)::text) from unnest(%b::
 
 
 def add_packages(connection: sa.Connection, packages: Sequence[Package]) -> None:
-    """Insert judged packages.
+    """Insert validated packages.
 
     Raises:
-        sqlalchemy.exc.IntegrityError: another process recorded one meanwhile; the transaction must
-            be rolled back.
+        sqlalchemy.exc.IntegrityError: another process has recorded one of the packages; the
+            transaction must be rolled back.
     """
     if is_postgresql(connection):
         insert_together(connection, [new_packages(packages)])
@@ -78,20 +79,20 @@ def add_packages(connection: sa.Connection, packages: Sequence[Package]) -> None
 
 
 def new_packages(packages: Sequence[Package]) -> NewRows:
-    """Return the rows of judged packages on PostgreSQL."""
+    """Build the rows for a bulk insert of validated packages on PostgreSQL."""
     types = {**driver_types(PACKAGE, _NAMES), "refusal": "json"}
     return NewRows(PACKAGE.name, types, [_values(package) for package in packages])
 
 
 class Verdict(NamedTuple):
-    """The verdict on a package that was judged before."""
+    """The stored verdict on a previously validated package."""
 
     accepted: bool
-    received_at: datetime  #: when the judged submission arrived
+    received_at: datetime  #: when the validated submission arrived
 
 
 def verdicts(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, Verdict]:
-    """Return the verdicts on those of the packages that were judged before."""
+    """Return the stored verdicts of the given packages, omitting pending packages."""
     if is_postgresql(connection):
         rows = rows_among(connection, _JUDGED, ids)
         return {row[0]: Verdict(row[1], row[2].astimezone(UTC)) for row in rows}
@@ -101,7 +102,7 @@ def verdicts(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, Ver
 
 
 def senders_of(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, str]:
-    """Return package id → the system that sent it, for those of the packages that were judged."""
+    """Map the ID of each validated package to the system that sent it."""
     if is_postgresql(connection):
         return {row[0]: row[1] for row in rows_among(connection, _SENDERS, ids)}
     query = sa.select(PACKAGE.c.id, PACKAGE.c.system_id).where(PACKAGE.c.id.in_(ids))
@@ -109,7 +110,7 @@ def senders_of(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, s
 
 
 def lock_refused(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, str]:
-    """Return package id → error code for refused packages, locked until the transaction ends."""
+    """Lock the refused packages among the given IDs and return their error codes by ID."""
     query = (
         sa.select(PACKAGE.c.id, PACKAGE.c.refusal)
         .where(PACKAGE.c.id.in_(ids), PACKAGE.c.accepted.is_(False))
@@ -120,7 +121,10 @@ def lock_refused(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID,
 
 
 def document_types(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, str]:
-    """Return package id → document type, such as ``Công văn``; rules of divided offices use it."""
+    """Map package IDs to document types, such as ``Công văn``.
+
+    The routing rules of divided offices use the document type.
+    """
     c = PACKAGE.c
     query = sa.select(c.id, c.document_type).where(c.id.in_(ids), c.document_type.is_not(None))
     return {row.id: row.document_type for row in connection.execute(query)}
@@ -129,7 +133,7 @@ def document_types(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUI
 def earlier_packages(
     connection: sa.Connection, named: Collection[tuple[str, str]]
 ) -> dict[tuple[str, str], UUID]:
-    """Return (DocumentId, sending office) → the latest new document with that DocumentId."""
+    """Map each (DocumentId, sending office) pair to its latest original document package."""
     if not named:
         return {}
     if is_postgresql(connection):
@@ -149,44 +153,46 @@ def earlier_packages(
 
 
 def lock_for_changes(connection: sa.Connection, document_ids: Iterable[str]) -> None:
-    """Let the changes of documents and the documents wait for each other's commit.
+    """Lock DocumentIds exclusively, so that a document and its changes commit in sequence.
 
-    A recall and its document that two relays record at one moment would not see each other.
-    Documents share their locks, so only changes wait. Call it before anything else is locked.
+    Without the lock, a recall and its document that two relays record at the same time would not
+    see each other. Documents take shared locks, so only changes wait. Call this before locking
+    anything else.
     """
     if is_postgresql(connection):  # SQLite has one writer at a time
         connection.exec_driver_sql(_LOCK_ALONE, (_lock_keys(document_ids),))
 
 
 def _lock_keys(document_ids: Iterable[str]) -> list[int]:
-    """Return a number for each DocumentId, in the order in which all transactions lock them."""
+    """Return the advisory lock keys of DocumentIds, sorted to ensure a common lock order."""
     return sorted({crc32(name.encode()) - (1 << 31) for name in document_ids})
 
 
 def verdicts_and_earlier(
     connection: sa.Connection, ids: Collection[UUID], named: Collection[tuple[str, str]]
 ) -> tuple[dict[UUID, Verdict], dict[tuple[str, str], UUID]]:
-    """Return the results of :func:`verdicts` and :func:`earlier_packages`, in one round trip.
+    """Return stored verdicts and earlier packages of documents in one round trip.
 
-    It also locks the DocumentIds, see :func:`lock_for_changes`.
+    This combines :func:`verdicts` and :func:`earlier_packages`. It also locks the DocumentIds; see
+    :func:`lock_for_changes`.
     """
     if not named or not is_postgresql(connection):
         return verdicts(connection, ids) if ids else {}, earlier_packages(connection, named)
     names, senders = zip(*named, strict=True)
-    judged: dict[UUID, Verdict] = {}
+    stored: dict[UUID, Verdict] = {}
     earlier: dict[tuple[str, str], UUID] = {}
     for package_id, accepted, received_at, name, sender in connection.exec_driver_sql(
         _JUDGED_AND_EARLIER, (list(ids), list(names), list(senders), _lock_keys(names))
     ):
         if name is None:
-            judged[package_id] = Verdict(accepted, received_at.astimezone(UTC))
+            stored[package_id] = Verdict(accepted, received_at.astimezone(UTC))
         else:
             earlier[name, sender] = package_id
-    return judged, earlier
+    return stored, earlier
 
 
 def replace_verdicts(connection: sa.Connection, packages: Sequence[Package]) -> None:
-    """Replace refusals by new verdicts; the ledger keeps both."""
+    """Replace the refusals of packages with new verdicts; the ledger keeps both."""
     for package in packages:
         # The bytes were stored again, even if those of the refused package were purged.
         connection.execute(sa.delete(BODY_PURGE).where(BODY_PURGE.c.package_id == package.id))
@@ -196,13 +202,13 @@ def replace_verdicts(connection: sa.Connection, packages: Sequence[Package]) -> 
 
 
 def package_by_id(connection: sa.Connection, package_id: UUID) -> Package | None:
-    """Return a package, or None if it was not judged yet."""
+    """Return a package, or None if it has not been validated yet."""
     row = connection.execute(sa.select(PACKAGE).where(PACKAGE.c.id == package_id)).first()
     return package_of(row) if row else None
 
 
 def packages_by_id(connection: sa.Connection, package_ids: Collection[UUID]) -> dict[UUID, Package]:
-    """Return those of the packages that were judged."""
+    """Return the validated packages with the given IDs."""
     rows = connection.execute(sa.select(PACKAGE).where(PACKAGE.c.id.in_(package_ids)))
     return {row.id: package_of(row) for row in rows}
 
@@ -215,14 +221,14 @@ def packages_sent(
     only_open: bool = False,
     limit: int = 100,
 ) -> list[Package]:
-    """Return the judged packages of a sending system, the newest first.
+    """Return the validated packages that a system sent, newest first.
 
     Args:
         connection: the transaction.
         system_id: the sending system.
         before: ``decided_at`` and id of the last package on the previous page.
         only_open: only packages with unfinished deliveries.
-        limit: maximum number.
+        limit: the maximum number of packages.
     """
     query = sa.select(PACKAGE).where(PACKAGE.c.system_id == system_id)
     if before is not None:
@@ -246,8 +252,8 @@ def packages_named(
 ) -> list[Package]:
     """Return the packages with a DocumentId or number/notation, oldest first.
 
-    The name may be written in any of the ways of :func:`number_spellings`. With ``party``, only
-    packages that this office sent, or that went to it under any of its codes.
+    The name may have any spelling from :func:`number_spellings`. With ``party``, return only
+    packages that this office sent or received under any of its codes.
     """
     query = (
         sa.select(PACKAGE)
@@ -260,7 +266,7 @@ def packages_named(
 
 
 def is_named(name: str) -> sa.ColumnElement[bool]:
-    """Return the condition that a package has a DocumentId or number/notation."""
+    """Build an SQL condition that matches packages by DocumentId or document number."""
     names = number_spellings(name)
     return sa.or_(PACKAGE.c.document_id.in_(names), PACKAGE.c.sign.in_(names))
 
@@ -276,7 +282,7 @@ def _concerns(office: str) -> sa.ColumnElement[bool]:
 def packages_of_document(
     connection: sa.Connection, document_id: str, *, limit: int = 200
 ) -> list[Package]:
-    """Return all packages about one DocumentId: the document, its changes, its statuses."""
+    """Return the packages with one DocumentId, including its changes and statuses."""
     query = (
         sa.select(PACKAGE)
         .where(PACKAGE.c.document_id == document_id)
@@ -287,7 +293,7 @@ def packages_of_document(
 
 
 def _values(package: Package) -> tuple[Any, ...]:
-    """Return a new row in the form that the driver needs, the refusal last."""
+    """Convert a package to column values for the driver, with the refusal last."""
     refusal = refusal_to_json(package.refusal)
     return (*_PLAIN(package), None if refusal is None else json.dumps(refusal))
 
@@ -299,7 +305,7 @@ def _row(package: Package) -> dict[str, Any]:
 
 
 def package_of(row: sa.Row[Any]) -> Package:
-    """Return a row of the table as a record."""
+    """Convert a row of the package table to a package."""
     values = {name: getattr(row, name) for name in Package.__slots__}
     values["refusal"] = refusal_from_json(values["refusal"])
     return Package(**values)
@@ -335,7 +341,7 @@ def refusal_from_json(value: Mapping[str, Any] | None) -> Refusal | None:
 def answers_of(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, tuple[str, ...]]:
-    """Return the DocumentIds that each package answers; packages that answer none are left out."""
+    """Return the DocumentIds that each package replies to, omitting packages without any."""
     c = DOCUMENT_ANSWER.c
     query = sa.select(c.package_id, c.document_id).where(c.package_id.in_(package_ids))
     found: dict[UUID, tuple[str, ...]] = {}
@@ -345,7 +351,7 @@ def answers_of(
 
 
 def add_answers(connection: sa.Connection, answers: Mapping[UUID, Collection[str]]) -> None:
-    """Record which documents accepted packages answer.
+    """Record the documents that accepted packages reply to.
 
     Args:
         answers: package → the DocumentIds in its ResponseFor.
@@ -363,7 +369,7 @@ def add_answers(connection: sa.Connection, answers: Mapping[UUID, Collection[str
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Context:
-    """The package and delivery of a ledger entry."""
+    """The package and delivery details that a ledger entry refers to."""
 
     kind: str | None = None  #: the message type
     document_id: str | None = None
@@ -375,7 +381,7 @@ class Context:
 
 
 def contexts_of(connection: sa.Connection, package_ids: Collection[UUID]) -> dict[object, Context]:
-    """Return the context of each package and each of its deliveries, by their ids."""
+    """Return the ledger entry context of packages and their deliveries, keyed by ID."""
     packages = {
         row.id: row
         for row in connection.execute(

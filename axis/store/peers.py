@@ -1,7 +1,7 @@
-"""Other axes: their addresses, the packages to forward to them, and the progress there.
+"""Store peer axes, the packages to forward to them, and the forwarding progress.
 
-A delivery waits until the other axis has accepted it. It is forwarded again if it is released again
-here, or if the other axis does not know it any more.
+A delivery is pending until the peer has accepted it. It is forwarded again if it is released again
+here, or if the peer no longer knows it.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from axis.store.tables.peers import PEER, PEER_REFUSAL, PEER_RELAY
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Peer:
-    """Another axis; the directory has a system with the same id for it."""
+    """A peer axis, which is also a system with the same ID in the directory."""
 
     system_id: str
     url: str
@@ -33,29 +33,30 @@ class Peer:
     ca_file: str | None
     added_at: datetime
     answered_at: datetime | None = None
-    failed_at: datetime | None = None  #: since when it has not answered; None if it answers
+    failed_at: datetime | None = None  #: the start of the current outage; None if it responds
     failure: str | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Bundle:
-    """A package with its deliveries that wait to be forwarded to one axis."""
+    """A package with its deliveries that are to be forwarded to one peer axis."""
 
     package_id: UUID
     digest: bytes
     size_bytes: int
     deliveries: tuple[Delivery, ...]
-    withdrawn: frozenset[UUID] = frozenset()  #: recalled deliveries that it certainly does not have
+    #: recalled deliveries that the peer is known not to have
+    withdrawn: frozenset[UUID] = frozenset()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Relayed:
-    """A delivery that another axis has accepted."""
+    """A delivery that a peer axis has accepted."""
 
     delivery_id: UUID
     system_id: str
-    package_id: UUID  #: the id of the package there
-    entry: str  #: the ledger entry there: origin of the log, space, entry id
+    package_id: UUID  #: the package ID at the peer
+    entry: str  #: the peer's ledger entry, as log origin, space and entry ID
     accepted_at: datetime
     asked_at: datetime
     ask_at: datetime | None
@@ -63,54 +64,54 @@ class Relayed:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RefusedThere:
-    """Why another axis did not accept a package, and when it is sent there again."""
+    """The reason why a peer axis did not accept a package, and the time of the retry."""
 
     package_id: UUID
     system_id: str
     code: str
     title: str
     hint: str  #: the next step, as the other axis wrote it
-    tries: int  #: how often it was not accepted
+    tries: int  #: the number of failed attempts
     refused_at: datetime
     again_at: datetime
-    absent: bool  #: it certainly does not have it: it said so, and it was not sent again since
+    absent: bool  #: the peer reported that it lacks the package, which was not resent since
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Backlog:
-    """The numbers of unfinished deliveries to one axis."""
+    """The counts of unfinished deliveries to one peer axis."""
 
-    waiting: int  #: not accepted there yet
-    refused: int  #: of these, those that it did not accept when they were last sent
-    oldest: datetime | None  #: when the oldest waiting one was routed
-    under_way: int  #: accepted there, and not confirmed or refused by an office yet
+    waiting: int  #: not yet accepted by the peer
+    refused: int  #: the pending deliveries whose last attempt was refused
+    oldest: datetime | None  #: when the oldest pending delivery was routed
+    under_way: int  #: accepted by the peer, but not yet confirmed or refused by an office
 
 
 def put_peer(connection: sa.Connection, peer: Peer) -> None:
-    """Add another axis or update its address; the state of its connection is kept."""
+    """Insert a peer axis or update its address, keeping its connection state."""
     values = {"url": peer.url, "token_file": peer.token_file, "ca_file": peer.ca_file}
-    done = connection.execute(
+    result = connection.execute(
         sa.update(PEER).where(PEER.c.system_id == peer.system_id).values(values)
     )
-    if not done.rowcount:
+    if not result.rowcount:
         row = {"system_id": peer.system_id, "added_at": peer.added_at, **values}
         connection.execute(sa.insert(PEER).values(row))
 
 
 def peers(connection: sa.Connection) -> Sequence[Peer]:
-    """Return the other axes, sorted by id."""
+    """Return the peer axes, sorted by ID."""
     rows = connection.execute(sa.select(PEER).order_by(PEER.c.system_id))
     return [Peer(**row._asdict()) for row in rows]
 
 
 def note_answer(connection: sa.Connection, system_id: str, *, at: datetime) -> None:
-    """Record that an axis answered."""
+    """Record that a peer axis responded."""
     values = {"answered_at": at, "failed_at": None, "failure": None}
     connection.execute(sa.update(PEER).where(PEER.c.system_id == system_id).values(values))
 
 
 def note_failure(connection: sa.Connection, system_id: str, *, reason: str, at: datetime) -> None:
-    """Record that an axis does not answer, or answers with an error."""
+    """Record that a peer axis did not respond, or responded with an error."""
     since = sa.func.coalesce(PEER.c.failed_at, sa.literal(at, PEER.c.failed_at.type))
     connection.execute(
         sa.update(PEER).where(PEER.c.system_id == system_id).values(failed_at=since, failure=reason)
@@ -120,10 +121,10 @@ def note_failure(connection: sa.Connection, system_id: str, *, reason: str, at: 
 def bundles(
     connection: sa.Connection, system_id: str, *, now: datetime, limit: int
 ) -> list[Bundle]:
-    """Return the packages to forward to another axis: urgent first, then oldest.
+    """Return the packages to forward to a peer axis, urgent first and then oldest first.
 
-    Packages that it did not accept wait for their retry time, unless the sender recalls them. A
-    change or recall waits until the document that it refers to was accepted there.
+    Packages that the peer did not accept wait for their retry time, unless the sender recalls them.
+    A change or recall waits until the peer has accepted the document that it refers to.
 
     Args:
         connection: the transaction.
@@ -132,12 +133,12 @@ def bundles(
         limit: maximum number of deliveries.
     """
     refusal = PEER_REFUSAL.c
-    asked_back = sa.exists().where(
+    is_recalled = sa.exists().where(
         CHANGE_REQUEST.c.delivery_id == DELIVERY.c.id,
         CHANGE_REQUEST.c.outcome == Outcome.PENDING.value,
         CHANGE_REQUEST.c.kind.in_(sorted(STOPS)),
     )
-    withdrawn = sa.and_(refusal.absent, asked_back)
+    withdrawn = sa.and_(refusal.absent, is_recalled)
     target, accepted = DELIVERY.alias(), PEER_RELAY.alias()
     follows = sa.exists().where(
         CHANGE_REQUEST.c.package_id == DELIVERY.c.package_id,
@@ -175,7 +176,7 @@ def bundles(
 
 
 def add_relayed(connection: sa.Connection, relayed: Sequence[Relayed]) -> None:
-    """Record deliveries that another axis has accepted; replace earlier records of them."""
+    """Record the deliveries that a peer axis has accepted, replacing earlier records."""
     forget_relayed(connection, [delivery.delivery_id for delivery in relayed])
     rows = [{name: getattr(delivery, name) for name in Relayed.__slots__} for delivery in relayed]
     if rows:
@@ -183,12 +184,12 @@ def add_relayed(connection: sa.Connection, relayed: Sequence[Relayed]) -> None:
 
 
 def forget_relayed(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:
-    """Record that another axis no longer has these deliveries; open ones are forwarded again."""
+    """Delete the forwarding records of deliveries, so that open deliveries are sent again."""
     connection.execute(sa.delete(PEER_RELAY).where(PEER_RELAY.c.delivery_id.in_(delivery_ids)))
 
 
 def times_refused(connection: sa.Connection, package_id: UUID, system_id: str) -> int:
-    """Return how often another axis did not accept a package."""
+    """Return the number of times that a peer axis did not accept a package."""
     query = sa.select(PEER_REFUSAL.c.tries).where(
         PEER_REFUSAL.c.package_id == package_id, PEER_REFUSAL.c.system_id == system_id
     )
@@ -196,7 +197,7 @@ def times_refused(connection: sa.Connection, package_id: UUID, system_id: str) -
 
 
 def save_refusal(connection: sa.Connection, refused: RefusedThere) -> None:
-    """Record why another axis did not accept a package; replace the previous reason."""
+    """Record why a peer axis did not accept a package, replacing the previous reason."""
     where = (
         PEER_REFUSAL.c.package_id == refused.package_id,
         PEER_REFUSAL.c.system_id == refused.system_id,
@@ -207,7 +208,7 @@ def save_refusal(connection: sa.Connection, refused: RefusedThere) -> None:
 
 
 def begin_again(connection: sa.Connection, package_id: UUID, system_id: str) -> None:
-    """Record that a package is being sent again, so that the other axis may have it from now on."""
+    """Record that a package is being resent, so the peer axis may have it from now on."""
     connection.execute(
         sa.update(PEER_REFUSAL)
         .where(PEER_REFUSAL.c.package_id == package_id, PEER_REFUSAL.c.system_id == system_id)
@@ -218,7 +219,7 @@ def begin_again(connection: sa.Connection, package_id: UUID, system_id: str) -> 
 def refused_there(
     connection: sa.Connection, deliveries: Collection[Delivery]
 ) -> Mapping[UUID, RefusedThere]:
-    """Return delivery id → why another axis did not accept it, for deliveries that still wait."""
+    """Map each pending delivery that a peer axis did not accept to the peer's refusal."""
     ids = [delivery.id for delivery in deliveries if delivery.state in OPEN]
     query = (
         sa.select(DELIVERY.c.id, PEER_REFUSAL)
@@ -242,7 +243,7 @@ def refused_there(
 def relayed_due(
     connection: sa.Connection, system_id: str, *, now: datetime, limit: int
 ) -> list[Relayed]:
-    """Return the deliveries whose progress another axis is to be asked for, longest due first."""
+    """Return the forwarded deliveries that are due for a status poll, most overdue first."""
     c = PEER_RELAY.c
     query = (
         sa.select(PEER_RELAY)
@@ -256,9 +257,9 @@ def relayed_due(
 def note_asked(
     connection: sa.Connection, delivery_id: UUID, *, at: datetime, again: datetime | None
 ) -> None:
-    """Record that the other axis was asked for the progress of a delivery.
+    """Record that the peer axis was polled for the status of a delivery.
 
-    ``again`` is when it is asked next; None if the delivery has ended there.
+    ``again`` is the time of the next poll, or None if the delivery has ended at the peer.
     """
     connection.execute(
         sa.update(PEER_RELAY)
@@ -268,7 +269,7 @@ def note_asked(
 
 
 def backlog(connection: sa.Connection, system_id: str) -> Backlog:
-    """Return the numbers of unfinished deliveries to another axis."""
+    """Return the counts of unfinished deliveries to a peer axis."""
     waiting = (
         sa.select(
             sa.func.count().label("waiting"),
@@ -290,7 +291,7 @@ def backlog(connection: sa.Connection, system_id: str) -> Backlog:
 
 
 def _waiting(system_id: str, deliveries: sa.FromClause) -> sa.FromClause:
-    """Return deliveries joined with the answers of another axis to them."""
+    """Join deliveries with a peer axis's acceptance and refusal records."""
     return deliveries.outerjoin(PEER_RELAY, PEER_RELAY.c.delivery_id == DELIVERY.c.id).outerjoin(
         PEER_REFUSAL,
         sa.and_(
@@ -301,7 +302,7 @@ def _waiting(system_id: str, deliveries: sa.FromClause) -> sa.FromClause:
 
 
 def _waits(system_id: str) -> tuple[sa.ColumnElement[bool], ...]:
-    """Return the conditions that a delivery waits to be forwarded to another axis."""
+    """Build the SQL conditions that a delivery is still to be forwarded to a peer axis."""
     return (
         DELIVERY.c.system_id == system_id,
         DELIVERY.c.state.in_(OPEN_VALUES),

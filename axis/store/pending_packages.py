@@ -1,4 +1,4 @@
-"""Packages without a verdict: in progress with a waiting sender, or set aside after a failure."""
+"""Track pending packages, which await a verdict or were set aside after a failure."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from axis.store.tables.delivery import PACKAGE, UNJUDGED_PACKAGE
 TOLD_AGAIN_AFTER: Final = timedelta(minutes=2)
 _DOUBLED_MOST: Final = 10
 
-#: If the notice was published again so often, an older verdict counts as the answer.
+#: After the notice was republished this many times, an older verdict counts as the result.
 _TOLD_ENOUGH: Final = 2
 
 #: A refusal of an earlier submission is not the awaited verdict.
@@ -36,17 +36,17 @@ _IS_JUDGED: Final = sa.exists().where(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UnjudgedPackage:
-    """A package without a verdict."""
+    """A received package that has no verdict yet."""
 
-    notice: IntakeNotice  #: its intake notice
+    notice: IntakeNotice  #: the package's intake notice
     published_at: datetime
     tries: int  #: how often the notice was published again
-    cause: str | None  #: what the axis failed with, if the package was set aside
+    cause: str | None  #: the cause of the failure, if the package was set aside
     set_aside_at: datetime | None
     times_set_aside: int
 
     def is_due(self, now: datetime) -> bool:
-        """Tell whether the notice must be published again; packages that were set aside wait."""
+        """Return whether the notice is due for republishing; never true if set aside."""
         wait = TOLD_AGAIN_AFTER * 2 ** min(self.tries, _DOUBLED_MOST)
         is_too_soon = (
             timedelta(0) <= now - self.published_at < wait
@@ -57,13 +57,13 @@ class UnjudgedPackage:
 def add_unjudged(
     connection: sa.Connection, notices: Iterable[IntakeNotice], answers: Iterable[str] = ()
 ) -> None:
-    """Record packages whose senders wait for verdicts; existing rows stay as they are.
+    """Insert pending packages whose senders await a verdict, skipping existing rows.
 
     Args:
         connection: the transaction.
         notices: the intake notices of the packages.
-        answers: for an API that must send the verdict to the sender: the data that it needs for
-            that, one text for each package. The API deletes the row afterwards (:func:`forget`).
+        answers: one string per package with the data that an API needs to send the verdict to the
+            sender. The API deletes the row afterwards (:func:`forget`).
     """
     rows = [
         _row(notice) | {"answer": answer}
@@ -99,14 +99,14 @@ def set_aside(
 
 
 def forget_judged(connection: sa.Connection) -> None:
-    """Delete the rows of judged packages, unless an API must still send the verdict."""
+    """Delete the pending rows of validated packages, unless a verdict must still be sent."""
     connection.execute(
         sa.delete(UNJUDGED_PACKAGE).where(_IS_JUDGED, UNJUDGED_PACKAGE.c.answer.is_(None))
     )
 
 
 def forget(connection: sa.Connection, package_ids: Collection[UUID]) -> None:
-    """Delete the rows of packages whose senders have received the verdict."""
+    """Delete the pending rows of packages whose senders have received the verdict."""
     connection.execute(
         sa.delete(UNJUDGED_PACKAGE).where(UNJUDGED_PACKAGE.c.package_id.in_(package_ids))
     )
@@ -124,7 +124,7 @@ def unjudged(
     *,
     systems: Collection[str] | None = None,
 ) -> list[UnjudgedPackage]:
-    """Return the packages without a verdict, the oldest first; optionally by id or system."""
+    """Return the pending packages, oldest first, optionally filtered by ID or system."""
     query = sa.select(UNJUDGED_PACKAGE).where(~_IS_JUDGED).order_by(UNJUDGED_PACKAGE.c.received_at)
     if package_ids is not None:
         query = query.where(UNJUDGED_PACKAGE.c.package_id.in_(package_ids))
@@ -136,7 +136,10 @@ def unjudged(
 def mark_published(
     connection: sa.Connection, packages: Iterable[UnjudgedPackage], *, at: datetime
 ) -> None:
-    """Record that notices were published again; their packages are no longer set aside."""
+    """Record that the notices of pending packages were republished.
+
+    The packages are then no longer set aside.
+    """
     rows = [
         {
             "key": package.notice.package_id,

@@ -1,4 +1,4 @@
-"""Counts the rows that are about one person, by account, mail address or name."""
+"""Count the rows that hold data about one person, by account, email address or name."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from axis.store.tables.delivery_tracking import REMINDER
 from axis.store.tables.directory import OFFICE_CONTACT
 from axis.store.tables.trust import CERTIFICATE
 
-#: The columns with the account itself; all others in which an account stands are :func:`_acts`.
+#: The columns that define an account; :func:`_acts` yields the other columns that name one.
 _ACCOUNTS = (ADMINISTRATOR.c.account, CONSOLE_ACCOUNT.c.name, CONSOLE_SESSION.c.account)
 
 
@@ -24,29 +24,29 @@ def count_account(connection: sa.Connection, account: str) -> int:
 
 
 def count_looks(connection: sa.Connection, account: str) -> int:
-    """Return how often an account looked at documents."""
+    """Return the number of access log entries of an account."""
     return _count(connection, [READING.c.who], account)
 
 
 def count_acts(connection: sa.Connection, account: str) -> int:
-    """Return how often an account stands in the records as who did, decided or wrote something."""
+    """Return the number of times that records name an account as the author of an action."""
     return _count(connection, list(_acts()), account)
 
 
 def count_contacts(connection: sa.Connection, email: str) -> int:
-    """Return how often a mail address is that of an office, or was reminded of a document."""
+    """Return the number of office contacts and reminders with an email address."""
     columns = [sa.func.lower(column) for column in (OFFICE_CONTACT.c.email, REMINDER.c.contact)]
     return _count(connection, columns, email.lower())
 
 
 def count_certificates(connection: sa.Connection, words: Sequence[str]) -> int:
-    """Return the number of certificates whose subject has all these words without diacritics."""
+    """Count the certificates whose subject contains all given words, ignoring diacritics."""
     subjects = connection.scalars(sa.select(CERTIFICATE.c.subject))
     return sum(set(words) <= set(fold(subject).split()) for subject in subjects)
 
 
 def _acts() -> Iterator[sa.Column[str]]:
-    """Yield the columns ``who`` and ``…_by`` of all tables that hold an account."""
+    """Yield the ``who`` and ``…_by`` columns that hold account names, except the access log's."""
     for table in METADATA.tables.values():
         for column in table.columns:
             names_account = column.name == "who" or column.name.endswith("_by")

@@ -1,4 +1,4 @@
-"""Saves everything that the verdicts on a batch of packages add to the database."""
+"""Save all database records that result from validating a batch of packages."""
 
 from __future__ import annotations
 
@@ -28,16 +28,16 @@ class Records:
     package: Package
     deliveries: tuple[Delivery, ...]
     entries: tuple[SealedEntry, ...]
-    about: tuple[UUID, UUID] | None  #: of a status: the delivery it is about, and its new entry
+    about: tuple[UUID, UUID] | None  #: for a status, its delivery and its new ledger entry
     parts: tuple[PackagePart, ...] = ()  #: attachments that were uploaded separately
-    attachments: tuple[ScreenedAttachment, ...] = ()  #: inline and detached ones
-    answers: frozenset[str] = frozenset()  #: DocumentIds that a document says it answers
-    message: MessageRecord | None = None  #: of a message of another type than edXML's own
-    stories: frozenset[tuple[str, str]] = frozenset()  #: message type and key of each case it is in
+    attachments: tuple[ScreenedAttachment, ...] = ()  #: inline and detached attachments
+    answers: frozenset[str] = frozenset()  #: the DocumentIds that the document replies to
+    message: MessageRecord | None = None  #: set for message types other than edXML's own
+    stories: frozenset[tuple[str, str]] = frozenset()  #: the message type and key of each case
 
     @property
     def name(self) -> tuple[str, str] | None:
-        """DocumentId and sending office of a new document; None for every other package."""
+        """The DocumentId and sending office of a new document, or None for other packages."""
         package = self.package
         if not package.accepted or package.business_type != BusinessType.NEW.value:
             return None
@@ -51,7 +51,7 @@ def save_batch(
 
     Args:
         connection: the transaction.
-        batch: the records; packages that were accepted before are not among them.
+        batch: the records, excluding packages that were accepted before.
         judged_again: packages that were refused before, whose verdict is replaced.
 
     Raises:
@@ -75,7 +75,7 @@ def save_batch(
         add_attachments(connection, attachments)
     add_archive_members(connection, (item for records in batch for item in records.attachments))
     replace_verdicts(connection, again)
-    add_package_parts(connection, [part for records in batch for part in records.parts])
+    add_package_parts(connection, [attachment for records in batch for attachment in records.parts])
     add_messages(connection, [records.message for records in batch if records.message is not None])
     add_stories(connection, {records.package.id: records.stories for records in batch})
     add_answers(connection, {records.package.id: records.answers for records in batch})

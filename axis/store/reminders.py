@@ -1,4 +1,4 @@
-"""Finds late deliveries without a reminder, and records reminders, one for each kind."""
+"""Find late deliveries that need a reminder, and record the reminders sent."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def unreminded(
     A reminder from before a delivery was sent again does not count, and neither does a delivery
     whose office has reported that it registered the document.
     """
-    told = sa.exists().where(
+    is_reminded = sa.exists().where(
         REMINDER.c.delivery_id == DELIVERY.c.id,
         REMINDER.c.kind == kind,
         REMINDER.c.at >= DELIVERY.c.routed_at,
@@ -36,7 +36,7 @@ def unreminded(
             DELIVERY.c.lane == lane.value,
             DELIVERY.c.routed_at < before,
             ~is_registered(),
-            ~told,
+            ~is_reminded,
         )
         .order_by(DELIVERY.c.routed_at, DELIVERY.c.id)
         .limit(limit)
@@ -48,7 +48,7 @@ def unreminded(
 def reminders_of(
     connection: sa.Connection, deliveries: Collection[UUID]
 ) -> dict[UUID, dict[str, datetime]]:
-    """Return delivery id → kind of reminder → when it was sent."""
+    """Return the time of each kind of reminder for each of the given deliveries."""
     found: dict[UUID, dict[str, datetime]] = {}
     query = sa.select(REMINDER).where(REMINDER.c.delivery_id.in_(list(deliveries)))
     for row in connection.execute(query):
@@ -63,7 +63,7 @@ def add_reminders(
     kind: str,
     at: datetime,
 ) -> None:
-    """Record reminders as pairs of delivery id and contact; each replaces the last of its kind."""
+    """Save reminders as (delivery ID, contact) pairs, replacing any of the same kind."""
     if reminders:
         new = upsert(connection, REMINDER)
         connection.execute(

@@ -1,4 +1,4 @@
-"""Reads what reports count, and keeps the closed figures and files of past periods."""
+"""Query the data for reports, and store the closed reports and files of past periods."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from axis.store.tables.directory import DIRECTORY_CHANGE
 from axis.store.tables.reports import CLOSED_REPORT, DOCUMENT_ANSWER, REPORT_FILE
 from axis.store.types import roles
 
-#: Deliveries routed longer than this before a period are not searched for as ended after it.
+#: Deliveries routed more than this long before a period are left out of its past backlog.
 _LONGEST: Final = timedelta(days=75)
 
 
@@ -58,7 +58,7 @@ def lines(
     with_backlog: bool = False,
     as_of: datetime | None = None,
 ) -> Iterator[Line]:
-    """Yield the deliveries of some message types that were routed in a period.
+    """Yield the deliveries of the given message types that were routed in a period.
 
     Args:
         connection: the transaction.
@@ -66,8 +66,8 @@ def lines(
         until: end of the period, excluded.
         kinds: the message types.
         with_backlog: include unfinished deliveries that were routed before the period.
-        as_of: return states as of this time: what ended later is returned as waiting. The cause of
-            waiting is the current one, because former causes are not stored.
+        as_of: return the states as of this time, so a delivery that ended later is returned as
+            pending. The cause is the current cause, because earlier causes are not stored.
     """
     c = DELIVERY.c
     period = sa.and_(c.routed_at >= since, c.routed_at < until)
@@ -126,24 +126,24 @@ _INSTANT = PACKAGE.c.decided_at.type
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Written:
-    """Number of documents of a sender with the same properties."""
+    """The number of documents from one sending office that share the same properties."""
 
     office_id: str
     weak: str | None
     changes: bool  #: recalls, updates and replacements
     late: bool | None  #: None if the day of signing is not among ``mornings``
-    signed: str  #: in that case the text between the first two commas of DocumentId
+    signed: str  #: if ``late`` is None, the text between the first two commas of DocumentId
     documents: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Carried:
-    """Number of deliveries to an office with the same properties."""
+    """The number of deliveries to one office with the same lane, outcome and duration."""
 
     office_id: str
     lane: str
     outcome: str
-    bucket: int | None  #: of the time until confirmation; None if unconfirmed
+    bucket: int | None  #: the bucket of the time until confirmation; None if unconfirmed
     deliveries: int
 
 
@@ -167,7 +167,7 @@ def written(
     as_of: datetime,
     mornings: Mapping[str, datetime],
 ) -> list[Written]:
-    """Return the numbers of documents accepted in a period, by sender.
+    """Count the documents accepted in a period, grouped by sending office.
 
     Args:
         connection: the transaction.
@@ -221,7 +221,7 @@ def written(
 def sent(
     connection: sa.Connection, *, begin: datetime, end: datetime, as_of: datetime
 ) -> dict[str, int]:
-    """Return the number of deliveries of each sender's documents, without redirected ones."""
+    """Count the deliveries of each sending office's documents, excluding redirects."""
     query = (
         sa.select(PACKAGE.c.sender_office, sa.func.count())
         .join(DELIVERY, DELIVERY.c.package_id == PACKAGE.c.id)
@@ -240,7 +240,7 @@ def carried(
     express: timedelta,
     due: Sequence[tuple[datetime, datetime]],
 ) -> list[Carried]:
-    """Return the numbers of deliveries routed in a period, by office, lane and outcome.
+    """Count the deliveries routed in a period, grouped by office, lane and outcome.
 
     Args:
         begin: start of the period.
@@ -259,12 +259,12 @@ def carried(
     )
     urgent = c.lane == Lane.EXPRESS.value
     confirmed, ended = c.confirmed_at <= as_of, c.ended_at <= as_of
-    patience = express.total_seconds()
+    express_limit_s = express.total_seconds()
     in_time = sa.or_(
-        sa.and_(urgent, took <= patience), sa.and_(sa.not_(urgent), c.confirmed_at <= until)
+        sa.and_(urgent, took <= express_limit_s), sa.and_(sa.not_(urgent), c.confirmed_at <= until)
     )
     overdue = sa.or_(
-        sa.and_(urgent, waited >= patience),
+        sa.and_(urgent, waited >= express_limit_s),
         sa.and_(sa.not_(urgent), until <= sa.literal(as_of, _INSTANT)),
     )
     outcome = sa.case(
@@ -292,7 +292,7 @@ def carried(
 def deadlines(
     connection: sa.Connection, *, first: date, last: date, as_of: datetime
 ) -> list[DeadlineRow]:
-    """Return the deliveries whose DueDate is in a period, without recalled and redirected ones.
+    """Return the deliveries with a DueDate in a period, unless recalled or redirected.
 
     Recall packages themselves have no due date. A delivery that was recalled before it was fetched,
     or that the office agreed to give back (status 15), needs no answer any more.
@@ -303,7 +303,7 @@ def deadlines(
     def at(code: str) -> sa.ColumnElement[Any]:
         return sa.func.min(sa.case((status.c.status_code == code, status.c.decided_at)))
 
-    told = (
+    statuses = (
         sa.select(
             status.c.about_delivery_id,
             at(_FINISHED).label("finished_at"),
@@ -326,14 +326,14 @@ def deadlines(
             d.office_id,
             due.c.document_id,
             due.c.due_on,
-            sa.func.coalesce(sa.or_(refused, told.c.returned_at.is_not(None)), sa.false()).label(
+            sa.func.coalesce(sa.or_(refused, statuses.c.returned_at.is_not(None)), sa.false()).label(
                 "declined"
             ),
-            sa.type_coerce(told.c.finished_at, _INSTANT).label("finished_at"),
+            sa.type_coerce(statuses.c.finished_at, _INSTANT).label("finished_at"),
         )
         .select_from(due)
         .join(DELIVERY, d.package_id == due.c.id)
-        .outerjoin(told, told.c.about_delivery_id == d.id)
+        .outerjoin(statuses, statuses.c.about_delivery_id == d.id)
         .where(d.routed_at <= as_of, sa.not_(sa.func.coalesce(gone, sa.false())))
     )
     given_back = set(
@@ -382,13 +382,13 @@ def answers(
 
 
 def version_at(connection: sa.Connection, at: datetime) -> int:
-    """Return the version that the directory had at a time."""
+    """Return the version of the directory at a given time."""
     c = DIRECTORY_CHANGE.c
     return connection.scalar(sa.select(sa.func.max(c.version)).where(c.recorded_at <= at)) or 0
 
 
 def first_judged(connection: sa.Connection) -> datetime | None:
-    """Return when the first package was judged; None if there is none."""
+    """Return the time at which the first package was validated, or None."""
     query = sa.select(PACKAGE.c.decided_at).order_by(PACKAGE.c.decided_at).limit(1)
     found: datetime | None = connection.scalar(query)
     return found
@@ -432,7 +432,7 @@ def _seconds(
     later: sa.ColumnElement[Any] | datetime,
     earlier: sa.ColumnElement[Any] | datetime,
 ) -> sa.ColumnElement[Any]:
-    """Return the expression for the seconds between two times."""
+    """Build an SQL expression for the seconds between two timestamps."""
     if connection.dialect.name == "sqlite":
         return (_whole(connection, later) - _whole(connection, earlier)) / 1e6
 
@@ -445,7 +445,7 @@ def _seconds(
 def _whole(
     connection: sa.Connection, at: sa.ColumnElement[Any] | datetime
 ) -> sa.ColumnElement[Any]:
-    """Return a column or Python time as whole microseconds, the form in which SQLite stores it."""
+    """Build an SQL expression for a timestamp in microseconds, as SQLite stores it."""
     if isinstance(at, datetime):
         micros = Instant().process_bind_param(at, connection.dialect)
         return sa.literal(micros, sa.BigInteger)
@@ -454,7 +454,7 @@ def _whole(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClosedReport:
-    """A revision of the figures of a period."""
+    """One revision of the final statistics of a reporting period."""
 
     period: str
     revision: int
@@ -466,9 +466,9 @@ class ClosedReport:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReportFile:
-    """A file that was written by schedule."""
+    """A report file that was written on a schedule."""
 
-    name: str  #: in the schedule
+    name: str  #: the name of the schedule entry
     period: str
     form: str
     path: str
@@ -478,7 +478,7 @@ class ReportFile:
 
 
 def closed_report(connection: sa.Connection, period: str) -> ClosedReport | None:
-    """Return the latest revision of a period's figures; None if they are not closed."""
+    """Return the latest revision of a period's report, or None if it is not closed."""
     c = CLOSED_REPORT.c
     query = sa.select(CLOSED_REPORT).where(c.period == period).order_by(c.revision.desc()).limit(1)
     row = connection.execute(query).first()
@@ -488,7 +488,7 @@ def closed_report(connection: sa.Connection, period: str) -> ClosedReport | None
 
 
 def last_kept(connection: sa.Connection, *, like: str) -> str | None:
-    """Return the last closed period of a kind, or None.
+    """Return the last closed reporting period that matches a pattern, or None.
 
     Args:
         connection: the transaction.
@@ -502,7 +502,7 @@ def last_kept(connection: sa.Connection, *, like: str) -> str | None:
 
 
 def add_closed(connection: sa.Connection, report: ClosedReport) -> bool:
-    """Store a revision; return False if another process stored it first."""
+    """Insert a revision of a closed report; return False if it already exists."""
     values = {
         "period": report.period,
         "revision": report.revision,
@@ -532,7 +532,7 @@ def last_written(connection: sa.Connection, name: str, form: str, *, like: str) 
 
 
 def add_file(connection: sa.Connection, file: ReportFile) -> None:
-    """Record that a file was written; if another process recorded the same one, do nothing."""
+    """Record that a report file was written, unless it is already recorded."""
     values = {name: getattr(file, name) for name in ReportFile.__slots__}
     connection.execute(_insert(connection, REPORT_FILE, values))
 
@@ -540,7 +540,7 @@ def add_file(connection: sa.Connection, file: ReportFile) -> None:
 def unmailed(
     connection: sa.Connection, names: Collection[str], *, since: datetime
 ) -> ReportFile | None:
-    """Return the oldest unmailed file of these schedule entries that was written since a time."""
+    """Return the oldest unmailed report file of given schedule entries since a given time."""
     c = REPORT_FILE.c
     query = (
         sa.select(REPORT_FILE)
@@ -553,7 +553,7 @@ def unmailed(
 
 
 def mark_mailed(connection: sa.Connection, file: ReportFile, *, at: datetime) -> None:
-    """Record that a file was mailed."""
+    """Record that a report file was sent by mail."""
     c = REPORT_FILE.c
     connection.execute(
         sa.update(REPORT_FILE)

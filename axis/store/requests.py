@@ -1,4 +1,4 @@
-"""Requests to receivers for recalls, updates and replacements."""
+"""Store the recall, update and replacement requests that are made to receivers."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ from axis.store.tables.delivery_tracking import CHANGE_REQUEST, EARLY_RECALL
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RequestRecord:
-    """A request of a change package about one delivery, and its outcome."""
+    """A recall, update or replacement request for one delivery, with its outcome."""
 
     package_id: UUID  #: the change package or status
-    delivery_id: UUID  #: the delivery that it is about
+    delivery_id: UUID  #: the delivery that the request refers to
     target_package_id: UUID
     office_id: str  #: the office that must answer
     kind: Kind
@@ -32,7 +32,7 @@ class RequestRecord:
 
     @property
     def request(self) -> Request:
-        """The request in the form that the rules for business statuses need."""
+        """The change request as the value that the business status rules use."""
         return Request(
             package_id=self.package_id,
             target_package_id=self.target_package_id,
@@ -43,7 +43,7 @@ class RequestRecord:
 
 
 def add_requests(connection: sa.Connection, requests: Sequence[RequestRecord]) -> None:
-    """Insert requests."""
+    """Insert recall, update and replacement requests."""
     if requests:
         connection.execute(sa.insert(CHANGE_REQUEST), [_row(request) for request in requests])
 
@@ -56,7 +56,7 @@ def answer_requests(
     at: datetime,
     by_package: UUID,
 ) -> None:
-    """Record the answer to requests."""
+    """Record the answer to the given change requests."""
     for request in requests:
         connection.execute(
             sa.update(CHANGE_REQUEST)
@@ -69,7 +69,7 @@ def answer_requests(
 
 
 def renew_requests(connection: sa.Connection, requests: Iterable[RequestRecord]) -> None:
-    """Replace requests that are made again; earlier answers no longer count."""
+    """Overwrite change requests that are made again, discarding earlier answers."""
     for request in requests:
         connection.execute(
             sa.update(CHANGE_REQUEST)
@@ -95,7 +95,7 @@ def stop_requests(connection: sa.Connection, delivery_id: UUID) -> None:
 
 
 def end_requests(connection: sa.Connection, stopped: Collection[Delivery]) -> None:
-    """Close what waits for an answer that cannot come any more, after deliveries were stopped.
+    """Close the change requests that can no longer be answered after deliveries stop.
 
     These are updates of a document that its office will never get, and changes whose own delivery
     was stopped.
@@ -113,11 +113,11 @@ def end_requests(connection: sa.Connection, stopped: Collection[Delivery]) -> No
 
 
 def hand_on_requests(connection: sa.Connection, moved: Collection[tuple[UUID, str, str]]) -> None:
-    """Transfer open requests to other offices, which receive the packages with the requests now.
+    """Transfer open change requests to the offices that now receive their packages.
 
     Args:
         connection: the transaction.
-        moved: for each: the package with the request, the old office, and the new one.
+        moved: tuples of the package with the request, the old office and the new office.
     """
     for package_id, before, office_id in moved:
         connection.execute(
@@ -134,7 +134,7 @@ def hand_on_requests(connection: sa.Connection, moved: Collection[tuple[UUID, st
 def requests_among(
     connection: sa.Connection, package_ids: Collection[UUID], *, lock: bool = False
 ) -> list[RequestRecord]:
-    """Return the requests made by these packages or about them, oldest first."""
+    """Return the change requests made by or about the given packages, oldest first."""
     if not package_ids:
         return []
     query = (
@@ -157,7 +157,7 @@ def requests_among(
 def requests_to(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> list[tuple[UUID, Kind, Outcome]]:
-    """Return the requests about the deliveries of packages: delivery id, kind and outcome."""
+    """Return the delivery ID, kind and outcome of the change requests about packages."""
     if not package_ids:
         return []
     c = CHANGE_REQUEST.c
@@ -175,12 +175,12 @@ class EarlyRecall(NamedTuple):
     """A recall that arrived before the document that it recalls."""
 
     package_id: UUID
-    document_id: str  #: of the recalled document
+    document_id: str  #: the DocumentId of the recalled document
     sender_office: str
     at: datetime  #: when the recall was received
 
     def is_about(self, package: Package) -> bool:
-        """Tell whether it recalls a newly judged package."""
+        """Return whether this recall refers to a newly validated package."""
         return (
             package.accepted
             and package.document_id == self.document_id
@@ -202,7 +202,7 @@ def add_early_recall(connection: sa.Connection, recall: Package, document_id: st
 
 
 def early_recalls(connection: sa.Connection, document_ids: Collection[str]) -> list[EarlyRecall]:
-    """Return the recalls of documents with these DocumentIds that arrived before them."""
+    """Return the recalls that arrived before their documents, for the given DocumentIds."""
     if is_postgresql(connection):
         rows = connection.exec_driver_sql(_EARLY, (list(document_ids),)).fetchall()
         return [EarlyRecall(*row) for row in rows]

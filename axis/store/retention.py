@@ -1,4 +1,4 @@
-"""Finds bodies that can be purged, and records purges and legal holds."""
+"""Find bodies that can be purged, and record purges and legal holds."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from axis.store.tables.detached_attachments import PART
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Body:
-    """The body of a package."""
+    """The digest and size of a package body that is to be purged."""
 
     package_id: UUID
     digest: bytes
@@ -37,8 +37,8 @@ def purgeable(
         connection: the transaction.
         kind: the message type; None for packages whose type could not be read.
         accepted: the verdict.
-        before: the package was judged, and all its deliveries ended, before this time.
-        limit: maximum number; the oldest come first.
+        before: the package was validated, and all its deliveries ended, before this time.
+        limit: the maximum number of packages; the oldest come first.
     """
     query = (
         sa.select(PACKAGE.c.id, PACKAGE.c.digest, PACKAGE.c.size_bytes)
@@ -66,10 +66,10 @@ def count_purgeable(
 def _may_go(
     kind: str | None, *, accepted: bool, before: datetime
 ) -> tuple[sa.ColumnElement[bool], ...]:
-    under_way = sa.exists().where(
+    unfinished = sa.exists().where(
         DELIVERY.c.package_id == PACKAGE.c.id, DELIVERY.c.state.in_(UNFINISHED)
     )
-    lately = sa.exists().where(
+    recently_ended = sa.exists().where(
         DELIVERY.c.package_id == PACKAGE.c.id,
         sa.func.coalesce(DELIVERY.c.confirmed_at, DELIVERY.c.ended_at) >= before,
     )
@@ -81,8 +81,8 @@ def _may_go(
         PACKAGE.c.accepted.is_(accepted),
         PACKAGE.c.kind == kind if kind is not None else PACKAGE.c.kind.is_(None),
         sa.literal_column(_UNPURGED.text, sa.Boolean),
-        ~under_way,
-        ~lately,
+        ~unfinished,
+        ~recently_ended,
         ~held,
     )
 
@@ -90,7 +90,7 @@ def _may_go(
 def record_purge(
     connection: sa.Connection, bodies: Sequence[Body], *, retention: str, at: datetime
 ) -> None:
-    """Record that bodies are purged; from here they are not handed out."""
+    """Record that bodies are purged, after which they are no longer served."""
     if bodies:
         connection.execute(
             sa.update(PACKAGE)
@@ -114,17 +114,18 @@ def record_purge(
 def left_to_remove(
     connection: sa.Connection, *, after: UUID | None, limit: int
 ) -> list[tuple[UUID, bytes, bool]]:
-    """Return purged packages whose files may still exist, and whether others need the same file."""
+    """Return purged packages whose files may remain, each with whether its file is shared."""
     other = PACKAGE.alias("other")
     needed = (
         sa.exists()
         .where(other.c.digest == BODY_PURGE.c.digest, other.c.id != BODY_PURGE.c.package_id)
         .where(~sa.exists(sa.text("1 from body_purge b where b.package_id = other.id")))
     )
-    part = sa.exists().where(PART.c.digest == BODY_PURGE.c.digest)  # a part with the same bytes
+    # an attachment with the same bytes
+    attachment = sa.exists().where(PART.c.digest == BODY_PURGE.c.digest)
     query = (
         sa.select(
-            BODY_PURGE.c.package_id, BODY_PURGE.c.digest, sa.or_(needed, part).label("needed")
+            BODY_PURGE.c.package_id, BODY_PURGE.c.digest, sa.or_(needed, attachment).label("needed")
         )
         .where(BODY_PURGE.c.removed_at.is_(None))
         .order_by(BODY_PURGE.c.package_id)
@@ -146,12 +147,12 @@ def mark_removed(connection: sa.Connection, package_ids: Sequence[UUID], *, at: 
 
 
 def is_purged(connection: sa.Connection, package_id: UUID) -> bool:
-    """Tell whether the body of a package was purged."""
+    """Return whether the body of a package was purged."""
     return bool(packages_purged(connection, [package_id]))
 
 
 def packages_purged(connection: sa.Connection, package_ids: Collection[UUID]) -> set[UUID]:
-    """Return those of the packages whose bodies were purged."""
+    """Return the IDs of the given packages whose bodies were purged."""
     query = sa.select(BODY_PURGE.c.package_id).where(BODY_PURGE.c.package_id.in_(package_ids))
     return set(connection.scalars(query))
 
@@ -163,13 +164,13 @@ def bodies_came_again(connection: sa.Connection, package_ids: Collection[UUID]) 
 
 
 def purged_among(connection: sa.Connection, digests: Collection[bytes]) -> set[bytes]:
-    """Return those of ``digests`` that were purged for any package."""
+    """Return the given digests that were purged for at least one package."""
     query = sa.select(BODY_PURGE.c.digest).where(BODY_PURGE.c.digest.in_(digests))
     return {bytes(digest) for digest in connection.scalars(query)}
 
 
 def holds_on(connection: sa.Connection, package_ids: Sequence[UUID]) -> dict[UUID, UUID]:
-    """Return package id → id of its legal hold, for packages that have one."""
+    """Map the ID of each package under legal hold to the ID of the hold."""
     query = sa.select(LEGAL_HOLD.c.package_id, LEGAL_HOLD.c.id).where(
         LEGAL_HOLD.c.package_id.in_(package_ids), LEGAL_HOLD.c.lifted_at.is_(None)
     )

@@ -20,14 +20,14 @@ _NEW_RESPONSES: Final = sa.select(
 
 
 class RevocationVersions(NamedTuple):
-    """Counters that rise with every stored CRL and every stored OCSP response."""
+    """Counters that are incremented for every stored CRL and OCSP response."""
 
     crls: int = 0
     responses: int = 0
 
 
 def read_versions(connection: sa.Connection) -> RevocationVersions:
-    """Return the current versions."""
+    """Return the current version counters of the stored CRLs and OCSP responses."""
     return RevocationVersions(*connection.execute(_VERSIONS).first() or ())
 
 
@@ -61,32 +61,32 @@ def delete_expired_crls(connection: sa.Connection, keep: Collection[str], *, now
 
 
 def list_responses(connection: sa.Connection, *, after: int) -> Iterator[tuple[int, bytes, bytes]]:
-    """Yield the serial number, certificate digest and DER of the responses after a version."""
+    """Yield the serial, certificate digest and DER of OCSP responses newer than a version."""
     for serial, sha256, der in connection.execute(_NEW_RESPONSES, {"after": after}):
         yield int(serial, 16), sha256, der
 
 
 def find_response(connection: sa.Connection, certificate_sha256: bytes) -> bytes | None:
-    """Return the stored response about a certificate, in DER."""
+    """Return the stored OCSP response for a certificate, in DER."""
     about = OCSP_RESPONSE.c.certificate_sha256 == certificate_sha256
     der: bytes | None = connection.scalar(sa.select(OCSP_RESPONSE.c.der).where(about))
     return der
 
 
 def list_answered(connection: sa.Connection, *, at: datetime) -> set[bytes]:
-    """Return the digests of the certificates whose response is valid at an instant."""
+    """Return the digests of the certificates with an OCSP response valid at a given time."""
     query = sa.select(OCSP_RESPONSE.c.certificate_sha256).where(OCSP_RESPONSE.c.next_update >= at)
     return set(connection.scalars(query))
 
 
 def list_fresh(connection: sa.Connection, *, at: datetime) -> set[bytes]:
-    """Return the digests of the certificates whose response needs no renewal at an instant."""
+    """Return the digests of the certificates whose OCSP response needs no refresh yet."""
     query = sa.select(OCSP_RESPONSE.c.certificate_sha256).where(OCSP_RESPONSE.c.refresh_at > at)
     return set(connection.scalars(query))
 
 
 def save_response(connection: sa.Connection, response: VerifiedResponse) -> None:
-    """Store a response, unless another process has stored a newer one about its certificate."""
+    """Store an OCSP response, unless a newer response for its certificate is stored."""
     values = {
         "der": response.der,
         "this_update": response.this_update,
@@ -109,7 +109,7 @@ def save_response(connection: sa.Connection, response: VerifiedResponse) -> None
 
 
 def delete_expired_responses(connection: sa.Connection, *, before: datetime) -> None:
-    """Delete the responses that expired before an instant, except about registered certificates.
+    """Delete expired OCSP responses, except those for registered certificates.
 
     A receiver may still need the last response about a registered certificate for an old package.
     """
@@ -122,7 +122,7 @@ def delete_expired_responses(connection: sa.Connection, *, before: datetime) -> 
 
 
 def _raise_version(connection: sa.Connection, counter: str) -> int:
-    """Raise a counter and return it; its row stays locked until the transaction ends."""
+    """Increment and return a version counter, locking its row until the transaction ends."""
     column = REVOCATION_VERSION.c[counter]
     first = upsert(connection, REVOCATION_VERSION).values(
         {"id": 1, "crls": 0, "responses": 0, counter: 1}

@@ -1,9 +1,9 @@
-"""Searches documents by words and offices: newest first, a page at a time, in bounded time.
+"""Search documents by words and offices, newest first, in pages and in bounded time.
 
-If few documents match, by the statistics of the words, the index over words and offices is used.
-Otherwise the newest documents are scanned first; only if they do not fill a page, the index is used
-after all, because then not so many match. A search by days and states only scans a limited number
-of documents for each page, and reports how far back it came.
+If the word statistics predict few matches, the index over words and offices is used. Otherwise the
+newest documents are scanned first. If they do not fill a page, there are few matches after all, and
+the index is used. A search only by dates and states scans a limited number of documents for each
+page, and reports how far back it reached.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ NEWEST: Final = 10_000
 #: Limit of a second, deeper scan if the first found only part of a page; beyond it the index is
 #: faster.
 DEEPEST: Final = 120_000
-#: If the planner expects at most so many matches, the index is used at once.
+#: If the planner expects at most this many matches, the index is used at once.
 FEW: Final = 3000
 #: Without words or offices, how many documents are scanned for one page.
 LOOKED_AT: Final = 20_000
@@ -101,7 +101,10 @@ def hits(
 
 
 def count_with_words(connection: sa.Connection, words: Sequence[str]) -> int:
-    """Return how many documents have all these words (see :func:`words_of`) in their subject."""
+    """Return the number of documents whose subject contains all the given words.
+
+    The words must be normalised by :func:`words_of`.
+    """
     query = sa.select(sa.func.count()).where(_has_words(connection, _C.words, words))
     return connection.scalar(query.select_from(DOCUMENT_SEARCH)) or 0
 
@@ -114,7 +117,7 @@ def _among_newest(
     depth: int,
     limit: int,
 ) -> Sequence[Any]:
-    """Return the matches among the newest documents, at most one more than a page."""
+    """Return the matches among the newest documents, up to one more than the page size."""
     newest = (
         sa.select(_C.package_id, _C.at, _C.words, _C.offices)
         .where(*within)
@@ -137,7 +140,7 @@ def _of_stuck(
     within: Sequence[sa.ColumnElement[bool]],
     limit: int,
 ) -> Hits:
-    """Search held and parked documents; start from their deliveries, which are few."""
+    """Search the held and parked documents, starting from their few deliveries."""
     plain = replace(wanted, standing=None)
     stuck = sa.select(DELIVERY.c.package_id).where(
         DELIVERY.c.state.in_((State.HELD.value, State.PARKED.value))
@@ -154,7 +157,7 @@ def _of_stuck(
 
 
 def _expected(connection: sa.Connection, wanted: Wanted) -> int:
-    """Return how many matches the query planner expects, by the statistics of words."""
+    """Return the query planner's estimate of the number of matching documents."""
     plain = replace(wanted, standing=None)
     query = sa.select(_C.package_id).where(*_fitting(connection, _C, plain))
     compiled = query.compile(
@@ -171,19 +174,19 @@ def _by_index(
     within: Sequence[sa.ColumnElement[bool]],
     limit: int,
 ) -> Hits:
-    """Search with the index over words and offices, which is fast if not too many match."""
+    """Search with the index over words and offices, which is fast if few documents match."""
     if connection.dialect.name == "postgresql":
         # The planner knows the frequency of each word, but not of combinations; force this index.
         connection.execute(sa.text("set local enable_indexscan = off"))
-    fitting = (
+    matching = (
         sa.select(_C.package_id, _C.at)
         .where(*within, *_fitting(connection, _C, wanted))
         .cte("fitting")
         .prefix_with("materialized", dialect="postgresql")
     )
     query = (
-        sa.select(fitting.c.package_id, fitting.c.at)
-        .order_by(fitting.c.at.desc(), fitting.c.package_id.desc())
+        sa.select(matching.c.package_id, matching.c.at)
+        .order_by(matching.c.at.desc(), matching.c.package_id.desc())
         .limit(limit + 1)
     )
     found = connection.execute(query).all()
@@ -218,21 +221,21 @@ def _fitting(
     columns: sa.ColumnCollection[str, sa.ColumnElement[Any]],
     wanted: Wanted,
 ) -> list[sa.ColumnElement[bool]]:
-    """Return all conditions except those on time."""
-    fitting: list[sa.ColumnElement[bool]] = []
+    """Build the SQL conditions of a search, except for the time range."""
+    matching: list[sa.ColumnElement[bool]] = []
     if wanted.words:
-        fitting.append(_has_words(connection, columns["words"], wanted.words))
+        matching.append(_has_words(connection, columns["words"], wanted.words))
     if wanted.office_ids:
-        fitting.append(_has_offices(connection, columns["offices"], wanted.office_ids))
+        matching.append(_has_offices(connection, columns["offices"], wanted.office_ids))
     if wanted.only_of is not None:
-        fitting.append(_has_offices(connection, columns["offices"], [wanted.only_of]))
+        matching.append(_has_offices(connection, columns["offices"], [wanted.only_of]))
         if wanted.office_ids and wanted.only_of not in wanted.office_ids:
-            # Who else received a document is shown only to its sender.
+            # Only the sender of a document may see its other receivers.
             known = PACKAGE.c.sender_office.in_((wanted.only_of, *wanted.office_ids))
-            fitting.append(sa.exists().where(PACKAGE.c.id == columns["package_id"], known))
+            matching.append(sa.exists().where(PACKAGE.c.id == columns["package_id"], known))
     if wanted.standing is not None:
-        fitting.append(_stands(columns["package_id"], wanted.standing, only_of=wanted.only_of))
-    return fitting
+        matching.append(_stands(columns["package_id"], wanted.standing, only_of=wanted.only_of))
+    return matching
 
 
 def _has_words(
@@ -278,7 +281,7 @@ def _stands(
 
 
 def _visible_to(office_id: str, among: sa.ColumnElement[bool]) -> sa.ColumnElement[bool]:
-    """Return the condition for deliveries that an office may see: its own, and of what it sent.
+    """Build an SQL condition for the deliveries that an office sent or receives.
 
     ``among`` restricts the packages that are looked up.
     """
@@ -289,10 +292,10 @@ def _visible_to(office_id: str, among: sa.ColumnElement[bool]) -> sa.ColumnEleme
 def states_of(
     connection: sa.Connection, package_ids: Collection[UUID], *, only_of: str | None = None
 ) -> Mapping[UUID, Mapping[State, int]]:
-    """Return package id → state → number of deliveries; offered ones count as routed.
+    """Count the deliveries of each package by state, counting offered as routed.
 
-    With ``only_of``, only those count that this office may see: of packages that it did not send,
-    its own.
+    With ``only_of``, count only the deliveries that this office may see. For a package that it did
+    not send, these are its own deliveries.
     """
     found: dict[UUID, dict[State, int]] = {}
     query = (
@@ -308,7 +311,7 @@ def states_of(
 
 
 def concerns(connection: sa.Connection, package_ids: Collection[UUID], office_id: str) -> set[UUID]:
-    """Return those of the packages that an office sent or receives."""
+    """Return the IDs of the given packages that an office sent or receives."""
     sent = sa.select(PACKAGE.c.id).where(
         PACKAGE.c.id.in_(package_ids), PACKAGE.c.sender_office == office_id
     )
@@ -323,7 +326,7 @@ _INDEX: Final = DOCUMENT_SEARCH.c
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Indexed:
-    """The index entry of a package."""
+    """The search index entry of a package."""
 
     package_id: UUID
     at: datetime
@@ -332,7 +335,7 @@ class Indexed:
 
 
 def newest_indexed(connection: sa.Connection) -> datetime | None:
-    """Return when the newest indexed package was judged."""
+    """Return the validation time of the newest package in the search index."""
     query = sa.select(_INDEX.at).order_by(_INDEX.at.desc()).limit(1)
     found: datetime | None = connection.scalar(query)
     return found
@@ -341,9 +344,9 @@ def newest_indexed(connection: sa.Connection) -> datetime | None:
 def packages_not_indexed(
     connection: sa.Connection, *, since: datetime | None, limit: int
 ) -> list[sa.Row[Any]]:
-    """Return packages that were judged since a time and are not indexed yet, oldest first.
+    """Return the packages validated since a given time that are not indexed, oldest first.
 
-    Each has ``id``, ``decided_at``, ``subject``, ``sign`` and ``sender_office``.
+    Each row has ``id``, ``decided_at``, ``subject``, ``sign`` and ``sender_office``.
     """
     known = sa.select(_INDEX.package_id).where(
         _INDEX.package_id == PACKAGE.c.id, _INDEX.at == PACKAGE.c.decided_at
@@ -369,7 +372,10 @@ def packages_not_indexed(
 
 
 def redirected_packages(connection: sa.Connection, *, since: datetime) -> list[sa.Row[Any]]:
-    """Return packages redirected since a time, with the columns of :func:`packages_not_indexed`."""
+    """Return the packages redirected since a given time, as rows for the search index.
+
+    The columns are those of :func:`packages_not_indexed`.
+    """
     redirected = (
         sa.select(DELIVERY.c.package_id)
         .where(DELIVERY.c.state.in_(UNFINISHED), DELIVERY.c.routed_at >= since)
@@ -386,7 +392,7 @@ def redirected_packages(connection: sa.Connection, *, since: datetime) -> list[s
 
 
 def offices_of(connection: sa.Connection, package_ids: Collection[UUID]) -> Mapping[UUID, set[str]]:
-    """Return package id → the offices that receive it."""
+    """Return the receiving offices of each of the given packages."""
     found: dict[UUID, set[str]] = {}
     query = sa.select(DELIVERY.c.package_id, DELIVERY.c.office_id).where(
         DELIVERY.c.package_id.in_(package_ids)
@@ -397,7 +403,7 @@ def offices_of(connection: sa.Connection, package_ids: Collection[UUID]) -> Mapp
 
 
 def save_indexed(connection: sa.Connection, packages: Sequence[Indexed]) -> None:
-    """Write the index entries of packages; replace existing ones."""
+    """Save the search index entries of packages, replacing existing entries."""
     if not packages:
         return
     connection.execute(
@@ -435,17 +441,17 @@ def save_indexed(connection: sa.Connection, packages: Sequence[Indexed]) -> None
     connection.execute(insert, rows)
 
 
-#: Most words of a query; further ones are ignored.
+#: The maximum number of words in a query; further words are ignored.
 MOST_WORDS: Final = 12
-#: Longest indexed word; longer ones are skipped.
+#: The maximum length of an indexed word; longer words are truncated.
 MOST_LETTERS: Final = 40
 
 
 class Standing(StrEnum):
-    """The filter for a document's progress."""
+    """A search filter on the delivery status of a document."""
 
     UNDER_WAY = "under-way"  #: some receivers still have to fetch it
-    STUCK = "stuck"  #: held or parked, until a person acts
+    STUCK = "stuck"  #: held or parked until an operator acts
     DELIVERED = "delivered"  #: finished, and at least one receiver has it
     REFUSED = "refused"  #: refused by the axis
 
@@ -463,17 +469,17 @@ class Wanted:
 
     @property
     def words(self) -> tuple[str, ...]:
-        """The words of the text, without diacritics and duplicates."""
+        """The distinct words of the search text, without diacritics."""
         return words_of(self.text)[:MOST_WORDS]
 
     @property
     def name(self) -> str:
-        """The text as a possible number/notation or DocumentId."""
+        """The search text as a possible document number or DocumentId."""
         return " ".join(self.text.split())
 
     @property
     def package_id(self) -> UUID | None:
-        """The text as a package id, or None."""
+        """The search text parsed as a package ID, or None."""
         try:
             return UUID(self.text.strip())
         except ValueError:

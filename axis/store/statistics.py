@@ -24,7 +24,7 @@ ALL: Final = "*"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Traffic:
-    """Number of deliveries of an hour with the same levels, lane and duration."""
+    """The number of deliveries in one hour with the same office levels, lane and duration."""
 
     hour: datetime
     sender_level: str
@@ -39,21 +39,21 @@ class Left:
     """Number of unfinished deliveries at the start of an hour."""
 
     hour: datetime
-    office_id: str  #: or ``*``
+    office_id: str  #: an office ID, or ``*`` for the total
     waiting: int
 
 
 def count_hour(connection: sa.Connection, hour: datetime, *, now: datetime) -> None:
-    """Count the documents that were judged in an hour; replace earlier counts of that hour."""
+    """Compute and store the traffic counts of one hour, replacing any earlier counts."""
     connection.execute(sa.delete(TRAFFIC).where(TRAFFIC.c.hour == hour))
     connection.execute(sa.delete(TRAFFIC_HOUR).where(TRAFFIC_HOUR.c.hour == hour))
-    judged = sa.and_(
+    in_hour = sa.and_(
         PACKAGE.c.decided_at >= hour,
         PACKAGE.c.decided_at < hour + HOUR,
         PACKAGE.c.kind.in_(roles(connection).letters),
         PACKAGE.c.accepted,
     )
-    # The current level of an office counts, even if it was another one in that hour.
+    # The current level of an office is used, even if its level was different in that hour.
     levels = (
         sa.select(OFFICE_STANDING.c.office_id, sa.func.min(OFFICE_STANDING.c.level).label("level"))
         .where(OFFICE_STANDING.c.until_version.is_(None))
@@ -73,7 +73,7 @@ def count_hour(connection: sa.Connection, hour: datetime, *, now: datetime) -> N
         .join(DELIVERY, DELIVERY.c.package_id == PACKAGE.c.id)
         .outerjoin(senders, senders.c.office_id == PACKAGE.c.sender_office)
         .outerjoin(receivers, receivers.c.office_id == DELIVERY.c.office_id)
-        .where(judged, DELIVERY.c.state != State.REDIRECTED.value)
+        .where(in_hour, DELIVERY.c.state != State.REDIRECTED.value)
         .subquery()
     )
     columns = ["hour", "sender_level", "receiver_level", "lane", "bucket", "deliveries"]
@@ -86,7 +86,7 @@ def count_hour(connection: sa.Connection, hour: datetime, *, now: datetime) -> N
         sa.select(sa.func.coalesce(senders.c.level, "").label("sender_level"), lane.label("lane"))
         .select_from(PACKAGE)
         .outerjoin(senders, senders.c.office_id == PACKAGE.c.sender_office)
-        .where(judged)
+        .where(in_hour)
         .subquery()
     )
     connection.execute(
@@ -106,20 +106,20 @@ def count_hour(connection: sa.Connection, hour: datetime, *, now: datetime) -> N
 
 
 def counted_hours(connection: sa.Connection, *, since: datetime) -> dict[datetime, datetime]:
-    """Return counted hour → time of counting."""
+    """Map each hour that has traffic counts to the time at which they were computed."""
     query = sa.select(TRAFFIC_HOUR).where(TRAFFIC_HOUR.c.hour >= since)
     return {row.hour: row.counted_at for row in connection.execute(query)}
 
 
 def last_counted(connection: sa.Connection) -> datetime | None:
-    """Return the last hour that was counted."""
+    """Return the last hour for which traffic counts were computed."""
     query = sa.select(TRAFFIC_HOUR.c.hour).order_by(TRAFFIC_HOUR.c.hour.desc()).limit(1)
     found: datetime | None = connection.scalar(query)
     return found
 
 
 def first_judged(connection: sa.Connection, *, since: datetime | None) -> datetime | None:
-    """Return when the first package was judged, of all or since a time."""
+    """Return the time of the first verdict, optionally since a given time."""
     query = sa.select(PACKAGE.c.decided_at).order_by(PACKAGE.c.decided_at).limit(1)
     if since is not None:
         query = query.where(PACKAGE.c.decided_at >= since)
@@ -128,7 +128,7 @@ def first_judged(connection: sa.Connection, *, since: datetime | None) -> dateti
 
 
 def traffic(connection: sa.Connection, *, since: datetime, until: datetime) -> list[Traffic]:
-    """Return the counts of the hours in a period, sorted by hour."""
+    """Return the hourly traffic counts of a period, sorted by hour."""
     query = (
         sa.select(TRAFFIC)
         .where(TRAFFIC.c.hour >= since, TRAFFIC.c.hour < until)
@@ -138,7 +138,10 @@ def traffic(connection: sa.Connection, *, since: datetime, until: datetime) -> l
 
 
 def daily_traffic(connection: sa.Connection, *, since: datetime, until: datetime) -> list[Traffic]:
-    """Return the counts of a period summed by day in Vietnam; ``hour`` is the day's first."""
+    """Return the traffic counts of a period, summed by day in Vietnamese time.
+
+    ``hour`` is the first hour of each day.
+    """
     day = _day(connection, TRAFFIC.c.hour).label("hour")
     by = (TRAFFIC.c.sender_level, TRAFFIC.c.receiver_level, TRAFFIC.c.lane, TRAFFIC.c.bucket)
     query = (
@@ -156,11 +159,11 @@ def daily_traffic(connection: sa.Connection, *, since: datetime, until: datetime
 def hourly_sums(
     connection: sa.Connection, *, since: datetime, until: datetime
 ) -> list[tuple[datetime, int, int]]:
-    """Return each hour of a period, its deliveries, and how many of them are confirmed."""
-    came = sa.func.sum(TRAFFIC.c.deliveries)
+    """Return the total and confirmed number of deliveries for each hour of a period."""
+    total = sa.func.sum(TRAFFIC.c.deliveries)
     confirmed = sa.func.sum(sa.case((TRAFFIC.c.bucket >= 0, TRAFFIC.c.deliveries), else_=0))
     query = (
-        sa.select(TRAFFIC.c.hour, came, confirmed)
+        sa.select(TRAFFIC.c.hour, total, confirmed)
         .where(TRAFFIC.c.hour >= since, TRAFFIC.c.hour < until, TRAFFIC.c.bucket > DOCUMENTS)
         .group_by(TRAFFIC.c.hour)
         .order_by(TRAFFIC.c.hour)
@@ -169,7 +172,7 @@ def hourly_sums(
 
 
 def refusals(connection: sa.Connection, *, since: datetime) -> list[tuple[str, int]]:
-    """Return the codes of the packages refused since a time with their number, most first."""
+    """Count the packages refused since a given time by error code, most frequent first."""
     code = PACKAGE.c.refusal["code"].as_string()
     count = sa.func.count()
     query = (
@@ -182,7 +185,7 @@ def refusals(connection: sa.Connection, *, since: datetime) -> list[tuple[str, i
 
 
 def backlog_of_now(connection: sa.Connection, *, limit: int) -> tuple[int, Sequence[Any]]:
-    """Return the number of unfinished deliveries, and the offices with the most of them."""
+    """Return the number of unfinished deliveries and the offices with the largest backlog."""
     unfinished = DELIVERY.c.state.in_(UNFINISHED)
     count = sa.func.count().label("waiting")
     rows = connection.execute(
@@ -208,24 +211,24 @@ def save_backlog(
 
 
 def has_backlog(connection: sa.Connection, hour: datetime) -> bool:
-    """Tell whether the backlog of an hour is recorded."""
+    """Return whether the backlog of an hour has been recorded."""
     query = sa.select(BACKLOG.c.waiting).where(BACKLOG.c.hour == hour, BACKLOG.c.office_id == ALL)
     return connection.scalar(query) is not None
 
 
 def forget_backlog(connection: sa.Connection, *, before: datetime) -> None:
-    """Delete the backlog of old hours."""
+    """Delete the backlog samples recorded before a given time."""
     connection.execute(sa.delete(BACKLOG).where(BACKLOG.c.hour < before))
 
 
 def backlog(
     connection: sa.Connection, *, since: datetime, until: datetime, total: bool = False
 ) -> list[Left]:
-    """Return the recorded backlog of a period: by office, or with ``total`` the sums."""
-    mine = BACKLOG.c.office_id == sa.literal_column(f"'{ALL}'")  # as in the index of the sums
+    """Return the backlog samples of a period by office, or with ``total`` for all offices."""
+    is_total = BACKLOG.c.office_id == sa.literal_column(f"'{ALL}'")  # as in the index of the sums
     query = (
         sa.select(BACKLOG)
-        .where(BACKLOG.c.hour >= since, BACKLOG.c.hour < until, mine if total else ~mine)
+        .where(BACKLOG.c.hour >= since, BACKLOG.c.hour < until, is_total if total else ~is_total)
         .order_by(BACKLOG.c.hour)
     )
     return [Left(**row._asdict()) for row in connection.execute(query)]
@@ -234,24 +237,24 @@ def backlog(
 def highest_backlog(
     connection: sa.Connection, *, since: datetime, until: datetime, limit: int
 ) -> dict[str, dict[int, int]]:
-    """Return the most unfinished deliveries at each hour of Vietnam's day, by office id.
+    """Return each office's peak backlog for each hour of the day, in Vietnamese time.
 
-    The offices are those that had the most in the period, the highest first.
+    Only the offices with the highest backlog in the period are included, highest first.
     """
     c = BACKLOG.c
     recorded = sa.and_(c.hour >= since, c.hour < until, c.office_id != ALL)
-    most = sa.func.max(c.waiting)
+    peak = sa.func.max(c.waiting)
     offices = connection.scalars(
         sa.select(c.office_id)
         .where(recorded)
         .group_by(c.office_id)
-        .order_by(most.desc(), c.office_id)
+        .order_by(peak.desc(), c.office_id)
         .limit(limit)
     ).all()
     hours: dict[str, dict[int, int]] = {office_id: {} for office_id in offices}
     hour = _hour_of_day(connection, c.hour)
     query = (
-        sa.select(c.office_id, hour, most)
+        sa.select(c.office_id, hour, peak)
         .where(recorded, c.office_id.in_(offices))
         .group_by(c.office_id, hour)
     )
@@ -261,7 +264,10 @@ def highest_backlog(
 
 
 def _bucket(connection: sa.Connection) -> sa.ColumnElement[int]:
-    """Return the bucket of a delivery: time from verdict to confirmation, ended, or unfinished."""
+    """Build an SQL expression for the histogram bucket of a delivery's confirmation time.
+
+    The time is measured from the verdict. Ended and unfinished deliveries have their own buckets.
+    """
     took: sa.ColumnElement[Any]
     if connection.dialect.name == "sqlite":
         took = (
@@ -270,10 +276,10 @@ def _bucket(connection: sa.Connection) -> sa.ColumnElement[int]:
         ) / 1e6
     else:
         took = sa.func.extract("epoch", DELIVERY.c.confirmed_at - PACKAGE.c.decided_at)
-    over = [state.value for state in FINAL if state is not State.CONFIRMED]
+    ended_states = [state.value for state in FINAL if state is not State.CONFIRMED]
     steps = [(took <= edge, number) for number, edge in enumerate(EDGES)]
     return sa.case(
-        (DELIVERY.c.state.in_(over), ENDED),
+        (DELIVERY.c.state.in_(ended_states), ENDED),
         (DELIVERY.c.confirmed_at.is_(None), IN_PROGRESS),
         *steps,
         else_=SLOWEST,
@@ -296,9 +302,9 @@ _ROUNDING: Final = 1e-9
 
 
 def percentile(buckets: Mapping[int, int], share: float) -> float | None:
-    """Return a percentile of the delivery time in seconds; None if too few were confirmed for it.
+    """Estimate a percentile of the delivery time in seconds, or None if data is too sparse.
 
-    A percentile needs as many values as it distinguishes: the median 2, the 99th percentile 100.
+    The median needs at least 2 confirmed deliveries, and the 99th percentile at least 100.
 
     Args:
         buckets: bucket → number of deliveries; unconfirmed ones are ignored.
@@ -318,7 +324,7 @@ def percentile(buckets: Mapping[int, int], share: float) -> float | None:
     return None
 
 
-#: Longest period of one call: by level or for one office; and for all offices separately.
+#: The longest period of one query by level or for one office, and of one for every office.
 LONGEST: Final = timedelta(days=31)
 LONGEST_OF_ALL: Final = timedelta(days=2)
 
@@ -328,14 +334,14 @@ Span = tuple[datetime, datetime]
 
 @dataclass(slots=True, kw_only=True)
 class Count:
-    """The counts of one office or level, message type and hour."""
+    """The package and delivery counts of one office or level, message type and hour."""
 
     hour: datetime
     office_id: str  #: empty in the counts of a level
     type: str
     level: str | None = None  #: None in the counts of an office
     sent: int = 0  #: packages of the office that the axis accepted in the hour
-    refused: int = 0  #: packages in the office's name that it refused in the hour
+    refused: int = 0  #: packages in the office's name that the axis refused in the hour
     came: int = 0  #: deliveries to the office that were created in the hour
     express: int = 0  #: of these, urgent
     confirmed: int = 0  #: of these, confirmed by the office's system until now
@@ -352,7 +358,7 @@ def counts(
     office_id: str | None = None,
     code: str | None = None,
 ) -> list[Count]:
-    """Return the counts of whole hours, sorted by hour, office and type.
+    """Return hourly package and delivery counts, sorted by hour, office and message type.
 
     Args:
         connection: the transaction.
@@ -382,7 +388,7 @@ def counts(
 def counts_by_level(
     connection: sa.Connection, *, spans: Sequence[Span], kind: str | None = None
 ) -> list[Count]:
-    """Return the counts of whole hours, sorted by hour, level and type.
+    """Return hourly package and delivery counts, sorted by hour, level and message type.
 
     Refused packages have no verified sender; they are counted by the sender code that they name.
 
@@ -416,7 +422,7 @@ def counts_by_level(
 
 
 def _levels(at: datetime) -> sa.Subquery:
-    """Return the level of each office just before a time."""
+    """Build a subquery for the level of each office just before a given time."""
     c = OFFICE_STANDING.c
     before = sa.literal(at, c.valid_from.type)
     return (
@@ -446,17 +452,17 @@ def _sent(
     office = sa.func.coalesce(PACKAGE.c.sender_office, PACKAGE.c.sender, "").label("office_id")
     if levels is not None:
         office = sa.func.coalesce(levels.c.level, "").label("office_id")
-    what = sa.func.coalesce(PACKAGE.c.kind, "").label("type")
+    message_type = sa.func.coalesce(PACKAGE.c.kind, "").label("type")
     query = (
         sa.select(
             hour,
             office,
-            what,
+            message_type,
             _number(PACKAGE.c.accepted).label("sent"),
             _number(~PACKAGE.c.accepted).label("refused"),
         )
         .where(at >= sa.literal(since, at.type), at < sa.literal(until, at.type))
-        .group_by(hour, office, what)
+        .group_by(hour, office, message_type)
     )
     if levels is not None:
         query = query.outerjoin(levels, levels.c.office_id == PACKAGE.c.sender_office)
@@ -509,7 +515,10 @@ def _came(
 
 
 def _hour(connection: sa.Connection, at: sa.Column[datetime]) -> sa.ColumnElement[datetime]:
-    """Return the hour of a time; SQLite stores times as microseconds."""
+    """Build an SQL expression that truncates a timestamp to the hour.
+
+    SQLite stores timestamps as microseconds.
+    """
     if connection.dialect.name == "sqlite":
         number = sa.type_coerce(at, sa.BigInteger)
         return sa.type_coerce(number - number % 3_600_000_000, Instant)
@@ -517,7 +526,7 @@ def _hour(connection: sa.Connection, at: sa.Column[datetime]) -> sa.ColumnElemen
 
 
 def _day(connection: sa.Connection, at: sa.Column[datetime]) -> sa.ColumnElement[datetime]:
-    """Return when the day of a time began in Vietnam, which is seven hours ahead of UTC."""
+    """Build an SQL expression that truncates a timestamp to midnight in Vietnam (UTC+7)."""
     if connection.dialect.name == "sqlite":
         number = sa.type_coerce(at, sa.BigInteger)
         since_midnight = (number + 7 * 3_600_000_000) % 86_400_000_000
@@ -526,11 +535,11 @@ def _day(connection: sa.Connection, at: sa.Column[datetime]) -> sa.ColumnElement
 
 
 def _hour_of_day(connection: sa.Connection, at: sa.Column[datetime]) -> sa.ColumnElement[int]:
-    """Return the hour of a time on Vietnam's clock, 0 to 23."""
+    """Build an SQL expression for the hour of a timestamp (0 to 23) in Vietnamese time."""
     if connection.dialect.name == "sqlite":
         return (sa.type_coerce(at, sa.BigInteger) // 3_600_000_000 + 7) % 24
     return sa.func.extract("hour", sa.func.timezone("Asia/Ho_Chi_Minh", at))
 
 
-def _number(what: sa.ColumnElement[bool]) -> sa.ColumnElement[int]:
-    return sa.func.coalesce(sa.func.sum(sa.case((what, 1), else_=0)), 0)
+def _number(condition: sa.ColumnElement[bool]) -> sa.ColumnElement[int]:
+    return sa.func.coalesce(sa.func.sum(sa.case((condition, 1), else_=0)), 0)

@@ -1,4 +1,4 @@
-"""Systems: which offices they act for, their last calls, and the health of their queues."""
+"""Store systems, the offices that they act for, their last requests and queue health."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from axis.store.tables.directory import (
     SYSTEM_OFFICE,
 )
 
-#: The times of the last call that prove that what the axis sends arrives.
+#: The timestamps of a system's last request which prove that it receives data from the axis.
 _NOTED: Final = ("fetched_at", "confirmed_at", "answered_at")
 
 
@@ -51,7 +51,7 @@ def connect_system(
     For offices that had no system before, the assignment has no start date.
 
     Raises:
-        DirectoryRefusedError, OfficeUnknownError, AxisError: the directory refuses this.
+        DirectoryRefusedError, OfficeUnknownError, AxisError: the directory rejects the change.
         DatabaseUnavailableError: the database cannot be reached.
     """
     change_directory(
@@ -73,7 +73,7 @@ def connect_system(
 
 
 def has_system(connection: sa.Connection, system_id: str) -> bool:
-    """Tell whether a system with this id exists now."""
+    """Return whether a system with the given ID currently exists."""
     row = connection.execute(
         sa.select(SYSTEM.c.system_id).where(
             SYSTEM.c.system_id == system_id, SYSTEM.c.until_version.is_(None)
@@ -83,7 +83,7 @@ def has_system(connection: sa.Connection, system_id: str) -> bool:
 
 
 def systems_named(connection: sa.Connection, names: Collection[str]) -> Mapping[str, System]:
-    """Return the systems with these ids, as they are now; unknown ids are left out."""
+    """Return the current systems with the given IDs, omitting unknown IDs."""
     chosen = sa.and_(SYSTEM.c.system_id.in_(names), SYSTEM.c.until_version.is_(None))
     return {
         fact.system_id: system_of_fact(fact) for fact in rows_of(connection, SystemFact, chosen)
@@ -109,14 +109,14 @@ def queued_systems(connection: sa.Connection) -> frozenset[str]:
 
 
 def note_calls(connection: sa.Connection, calls: Mapping[str, LastCall]) -> None:
-    """Record calls; an older time never replaces a newer one."""
+    """Record the last API requests of systems; an older time never replaces a newer one."""
     if not calls:
         return
     new = upsert(connection, SYSTEM_CALL)
-    seen, given = SYSTEM_CALL.c, new.excluded
-    is_newer = given.at > seen.at
+    stored, incoming = SYSTEM_CALL.c, new.excluded
+    is_newer = incoming.at > stored.at
     times = {
-        name: sa.case((sa.or_(seen[name].is_(None), given[name] > seen[name]), given[name]))
+        name: sa.case((sa.or_(stored[name].is_(None), incoming[name] > stored[name]), incoming[name]))
         for name in _NOTED
     }
     # Always in the same order, so that two processes do not deadlock.
@@ -129,18 +129,18 @@ def note_calls(connection: sa.Connection, calls: Mapping[str, LastCall]) -> None
         new.on_conflict_do_update(
             index_elements=["system_id"],
             set_={
-                "at": sa.case((is_newer, given.at), else_=seen.at),
-                "door": sa.case((is_newer, given.door), else_=seen.door),
-                "answers_checks": sa.func.coalesce(given.answers_checks, seen.answers_checks),
+                "at": sa.case((is_newer, incoming.at), else_=stored.at),
+                "door": sa.case((is_newer, incoming.door), else_=stored.door),
+                "answers_checks": sa.func.coalesce(incoming.answers_checks, stored.answers_checks),
             }
-            | {name: sa.func.coalesce(times[name], seen[name]) for name in _NOTED},
+            | {name: sa.func.coalesce(times[name], stored[name]) for name in _NOTED},
         ),
         rows,
     )
 
 
 def last_calls(connection: sa.Connection) -> Mapping[str, LastCall]:
-    """Return the last call of every system that ever called."""
+    """Return the last API request of every system that has made one."""
     names = [field.name for field in fields(LastCall)]
     return {
         row.system_id: LastCall(**{name: getattr(row, name) for name in names})
@@ -151,9 +151,10 @@ def last_calls(connection: sa.Connection) -> Mapping[str, LastCall]:
 def send_checks(
     connection: sa.Connection, *, quiet_since: datetime, limit: int | None, at: datetime
 ) -> int:
-    """Send connection checks to systems that answer them and proved nothing since a time.
+    """Mark connection checks as sent to idle systems that support them; return the count.
 
-    A system that has not answered its last check gets no other. Returns how many were sent.
+    A system is idle if it has not fetched, confirmed or responded since ``quiet_since``. A system
+    that has not responded to its last check gets no new check.
     """
     call = SYSTEM_CALL.c
     chosen = (
@@ -170,14 +171,17 @@ def send_checks(
 
 
 def unanswered_checks(connection: sa.Connection) -> Mapping[str, datetime]:
-    """Return the systems whose connection check waits for an answer, with the time it was sent."""
+    """Map each system with an unanswered connection check to the time it was sent."""
     call = SYSTEM_CALL.c
     query = sa.select(call.system_id, call.checked_at).where(call.answers_checks, _is_unanswered())
     return {row.system_id: row.checked_at for row in connection.execute(query)}
 
 
 def _is_unanswered() -> sa.ColumnElement[bool]:
-    """Return :attr:`LastCall.is_unanswered` as a condition."""
+    """Build an SQL condition that a system has not answered its last connection check.
+
+    This is the equivalent of :attr:`LastCall.is_unanswered`.
+    """
     call = SYSTEM_CALL.c
     return sa.and_(
         call.checked_at.is_not(None),
@@ -188,7 +192,7 @@ def _is_unanswered() -> sa.ColumnElement[bool]:
 def count_offices(
     connection: sa.Connection, system_ids: Collection[str], at: datetime
 ) -> Mapping[str, int]:
-    """Return for how many offices each of these systems acts at ``at``, if it is connected."""
+    """Return the number of offices that each active, connected system acts for at ``at``."""
     query = (
         sa.select(SYSTEM_OFFICE.c.system_id, sa.func.count().label("offices"))
         .join(SYSTEM, SYSTEM.c.system_id == SYSTEM_OFFICE.c.system_id)
@@ -201,13 +205,13 @@ def count_offices(
     return {row.system_id: row.offices for row in connection.execute(query)}
 
 
-#: The reason that axis.delivery.admission gives to such held deliveries.
+#: The reason that axis.delivery.admission gives to deliveries held for lack of a system.
 _NO_SYSTEM: Final = "no-system"
 _OPEN = (State.ROUTED.value, State.FETCHED.value)
 
 
 def healths(connection: sa.Connection) -> Mapping[str, Health]:
-    """Return the health of every system whose queue fails."""
+    """Return the health record of every system whose queue is failing."""
     return {
         row.system_id: Health(
             failures=row.failures, next_try_at=row.next_try_at, opened_at=row.opened_at
@@ -242,7 +246,7 @@ def waiting_systems(
     untold: datetime,
     unanswered: datetime,
 ) -> list[str]:
-    """Return the systems with deliveries to notify: without a notice, or unconfirmed for long."""
+    """Return the systems with deliveries that lack a notice or are long unconfirmed."""
     query = (
         sa.select(DELIVERY.c.system_id)
         .distinct()
@@ -263,7 +267,7 @@ def waiting_systems(
 
 
 def waiting_counts(connection: sa.Connection) -> Mapping[str, tuple[int, datetime]]:
-    """Return for each system the number of unconfirmed deliveries, and when the oldest was routed.
+    """Return each system's number of unconfirmed deliveries and their oldest routing time.
 
     For a system that is not connected, this includes the deliveries held for its offices.
     """
@@ -292,13 +296,13 @@ class UnconnectedOffice:
 
     code: str
     name: str
-    held: int  #: deliveries that wait for a system
+    held: int  #: deliveries that are held until a system connects
 
 
 def unconnected_offices(
     connection: sa.Connection, at: datetime, *, limit: int
 ) -> tuple[int, list[UnconnectedOffice]]:
-    """Return how many offices have no connected system, and those with the most held deliveries."""
+    """Count the offices without a connected system and list those with most held deliveries."""
     served = (
         sa.select(SYSTEM_OFFICE.c.office_id)
         .join(SYSTEM, SYSTEM.c.system_id == SYSTEM_OFFICE.c.system_id)
@@ -310,16 +314,16 @@ def unconnected_offices(
         .group_by(DELIVERY.c.office_id)
         .subquery("held")
     )
-    standing = OFFICE_STANDING.c
-    alone = (
-        sa.select(standing.office_id, sa.func.coalesce(held.c.held, 0).label("held"))
+    status = OFFICE_STANDING.c
+    unconnected = (
+        sa.select(status.office_id, sa.func.coalesce(held.c.held, 0).label("held"))
         .select_from(OFFICE_STANDING)
-        .outerjoin(held, held.c.office_id == standing.office_id)
-        .where(holds(OFFICE_STANDING, at), standing.state == OfficeState.ACTIVE.value)
-        .where(standing.office_id.not_in(served))
+        .outerjoin(held, held.c.office_id == status.office_id)
+        .where(holds(OFFICE_STANDING, at), status.state == OfficeState.ACTIVE.value)
+        .where(status.office_id.not_in(served))
     )
-    count = connection.scalar(sa.select(sa.func.count()).select_from(alone.subquery())) or 0
-    first = alone.order_by(sa.desc("held"), standing.id).limit(limit).subquery("first")
+    count = connection.scalar(sa.select(sa.func.count()).select_from(unconnected.subquery())) or 0
+    first = unconnected.order_by(sa.desc("held"), status.id).limit(limit).subquery("first")
     code = (
         sa.select(OFFICE_CODE.c.code)
         .where(OFFICE_CODE.c.office_id == first.c.office_id, holds(OFFICE_CODE, at))
@@ -345,7 +349,7 @@ def unconnected_offices(
 
 
 def awaits_connection() -> sa.ColumnElement[bool]:
-    """Return the condition that a delivery is held because its office's system is not connected."""
+    """Build an SQL condition that a delivery is held for lack of a connected system."""
     return sa.and_(
         DELIVERY.c.state == State.HELD.value,
         DELIVERY.c.system_id.is_(None),
@@ -356,7 +360,7 @@ def awaits_connection() -> sa.ColumnElement[bool]:
 def parked_for(
     connection: sa.Connection, system_id: str, reasons: Collection[str], *, limit: int
 ) -> list[Delivery]:
-    """Return deliveries of a system that are parked for these reasons, oldest first, locked."""
+    """Lock and return a system's deliveries parked for the given reasons, oldest first."""
     query = (
         sa.select(DELIVERY)
         .where(
@@ -372,7 +376,7 @@ def parked_for(
 
 
 def systems_with_parked(connection: sa.Connection, reasons: Collection[str]) -> list[str]:
-    """Return the systems that have deliveries parked for these reasons."""
+    """Return the systems that have deliveries parked for one of the given reasons."""
     query = (
         sa.select(DELIVERY.c.system_id)
         .distinct()

@@ -1,4 +1,4 @@
-"""The certificate registry and signature policies; every change raises their version."""
+"""Store the certificate registry and signature policies, with a common version number."""
 
 from __future__ import annotations
 
@@ -40,12 +40,12 @@ class WeakCount:
 
 
 def registry_version(connection: sa.Connection) -> int:
-    """Return the version of the registry, 0 while it is empty."""
+    """Return the version of the certificate registry, or 0 while it is empty."""
     return connection.scalar(sa.select(TRUST_VERSION.c.version)) or 0
 
 
 def load_registry(connection: sa.Connection, material: Material | None = None) -> Registry:
-    """Return the registry; ``material`` has the trust files for validating certificate paths."""
+    """Load the certificate registry, with ``material`` as the trust files for path checks."""
     version = registry_version(connection)
     policies = [
         SystemPolicy(
@@ -65,7 +65,7 @@ def list_certificates(
     office_id: str | None = None,
     expiring_before: datetime | None = None,
 ) -> list[RegisteredCertificate]:
-    """Return certificates with their bindings, sorted by expiry."""
+    """Return the registered certificates with their office bindings, sorted by expiry."""
     bindings: dict[bytes, list[Binding]] = defaultdict(list)
     for row in connection.execute(
         sa.select(CERTIFICATE_BINDING).order_by(CERTIFICATE_BINDING.c.valid_from)
@@ -150,9 +150,10 @@ def bind_certificate(
     valid_from: datetime,
     valid_to: datetime | None = None,
 ) -> bool:
-    """Let a certificate sign for an office; return False if it may already, for the whole time.
+    """Authorise a certificate to sign for an office.
 
-    An office may have several certificates at a time: old ones stay valid until their binding ends.
+    Return False if it is already authorised for the whole period. An office may have several
+    certificates at a time, and an old certificate stays valid until its binding ends.
     """
     rows = connection.execute(
         sa.select(CERTIFICATE_BINDING.c.valid_from, CERTIFICATE_BINDING.c.valid_to).where(
@@ -178,14 +179,14 @@ def bind_certificate(
 def revoke_certificate(
     connection: sa.Connection, certificate_sha256: bytes, *, at: datetime, reason: str
 ) -> bool:
-    """Revoke a certificate from ``at`` on; return False if it is revoked already."""
+    """Revoke a certificate as of ``at``; return False if it is already revoked."""
     raise_registry_version(connection)
-    done = connection.execute(
+    result = connection.execute(
         sa.update(CERTIFICATE)
         .where(CERTIFICATE.c.sha256 == certificate_sha256, CERTIFICATE.c.revoked_at.is_(None))
         .values(revoked_at=at, revocation_reason=reason)
     )
-    return done.rowcount > 0
+    return result.rowcount > 0
 
 
 def set_signature_policy(
@@ -197,7 +198,7 @@ def set_signature_policy(
     reason: str,
     at: datetime,
 ) -> None:
-    """Let a system send weakly signed packages until ``until``."""
+    """Allow a system to send weakly signed packages until the given time."""
     raise_registry_version(connection)
     connection.execute(sa.delete(SIGNATURE_POLICY).where(SIGNATURE_POLICY.c.system_id == system_id))
     connection.execute(
@@ -208,7 +209,7 @@ def set_signature_policy(
 
 
 def list_signature_policies(connection: sa.Connection) -> list[SystemPolicy]:
-    """Return all signature policies of systems, expired ones too."""
+    """Return the signature policies of all systems, including expired policies."""
     rows = connection.execute(sa.select(SIGNATURE_POLICY).order_by(SIGNATURE_POLICY.c.system_id))
     return [
         SystemPolicy(
@@ -222,9 +223,9 @@ def list_signature_policies(connection: sa.Connection) -> list[SystemPolicy]:
 
 
 def raise_registry_version(connection: sa.Connection) -> None:
-    """Raise the version; the lock on its row serialises changes."""
-    done = connection.execute(sa.update(TRUST_VERSION).values(version=TRUST_VERSION.c.version + 1))
-    if done.rowcount == 0:
+    """Increment the certificate registry's version; the row lock serialises changes."""
+    result = connection.execute(sa.update(TRUST_VERSION).values(version=TRUST_VERSION.c.version + 1))
+    if result.rowcount == 0:
         connection.execute(sa.insert(TRUST_VERSION).values(id=1, version=1))
 
 

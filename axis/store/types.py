@@ -1,4 +1,4 @@
-"""The registry of message types, and the offices and systems that accept them (takers)."""
+"""Store the message types and their subscribers (the offices and systems that accept them)."""
 
 from __future__ import annotations
 
@@ -31,12 +31,12 @@ class TypeRecord:
 
 
 def types_version(connection: sa.Connection) -> int:
-    """Return the version of types and takers, which every change raises."""
+    """Return the version of the message type registry, which every change increments."""
     return connection.scalar(sa.select(TYPE_CHANGE.c.version)) or 0
 
 
 def load_types(connection: sa.Connection, *, only: Collection[str] | None = None) -> TypeRegistry:
-    """Return message types and takers; the rules of a type are parsed at their first use.
+    """Load the message types and their subscribers; type rules are parsed on first use.
 
     Args:
         connection: the transaction.
@@ -55,7 +55,10 @@ def load_types(connection: sa.Connection, *, only: Collection[str] | None = None
 
 
 def roles(connection: sa.Connection) -> Roles:
-    """Return which types count as letters, papers and so on; costs one query of a small table."""
+    """Return the message types grouped by role, such as letters and documents.
+
+    This costs one query of a small table.
+    """
     c = MESSAGE_TYPE.c
     digests = set(connection.scalars(sa.select(c.digest)))
     new = digests - _RULES.keys()
@@ -70,7 +73,7 @@ _RULES: dict[bytes, Rules] = {}
 
 
 def type_records(connection: sa.Connection) -> list[TypeRecord]:
-    """Return all added types, without their files."""
+    """Return all message types that were added, without their files."""
     columns = [MESSAGE_TYPE.c[name] for name in TypeRecord.__slots__]
     query = sa.select(*columns).order_by(MESSAGE_TYPE.c.type, MESSAGE_TYPE.c.added_at)
     return [
@@ -82,16 +85,16 @@ def type_records(connection: sa.Connection) -> list[TypeRecord]:
 def save_type(
     connection: sa.Connection, name: str, version: str, files: Mapping[str, bytes], *, at: datetime
 ) -> bool:
-    """Insert a version of a type, or replace its files; return whether it is new."""
+    """Insert a message type version or replace its files; return whether it is new."""
     _next(connection)
     packed = msgspec.msgpack.encode(dict(sorted(files.items())))
     values = {"files": packed, "digest": hashlib.sha256(packed).digest()}
-    done = connection.execute(
+    result = connection.execute(
         sa.update(MESSAGE_TYPE)
         .where(MESSAGE_TYPE.c.type == name, MESSAGE_TYPE.c.version == version)
         .values(values)
     )
-    if done.rowcount:
+    if result.rowcount:
         return False
     connection.execute(
         sa.insert(MESSAGE_TYPE).values(
@@ -104,7 +107,7 @@ def save_type(
 def set_state(
     connection: sa.Connection, name: str, version: str, state: State, *, at: datetime
 ) -> None:
-    """Activate or retire a version."""
+    """Activate or retire a version of a message type."""
     _next(connection)
     stamp = {"activated_at": at, "retired_at": None}
     if state is State.RETIRED:
@@ -119,7 +122,7 @@ def set_state(
 def take(
     connection: sa.Connection, kind: str, taker: str, name: str, version: str, *, at: datetime
 ) -> None:
-    """Record that an office or system accepts a version. Idempotent."""
+    """Subscribe an office or system to a message type version, idempotently."""
     drop(connection, kind, taker, name, version)
     connection.execute(
         sa.insert(TYPE_TAKER).values(kind=kind, taker=taker, type=name, version=version, since=at)
@@ -127,19 +130,19 @@ def take(
 
 
 def drop(connection: sa.Connection, kind: str, taker: str, name: str, version: str) -> bool:
-    """Record that an office or system no longer accepts a version; return whether it did before."""
+    """Unsubscribe an office or system from a type version; return whether it was subscribed."""
     _next(connection)
     c = TYPE_TAKER.c
-    done = connection.execute(
+    result = connection.execute(
         sa.delete(TYPE_TAKER).where(
             c.kind == kind, c.taker == taker, c.type == name, c.version == version
         )
     )
-    return done.rowcount > 0
+    return result.rowcount > 0
 
 
 def is_taken(connection: sa.Connection, kind: str, taker: str, name: str, version: str) -> bool:
-    """Tell whether an office or system has declared to accept a version."""
+    """Return whether an office or system subscribes to a message type version."""
     c = TYPE_TAKER.c
     query = sa.select(sa.func.count()).where(
         c.kind == kind, c.taker == taker, c.type == name, c.version == version
@@ -148,7 +151,7 @@ def is_taken(connection: sa.Connection, kind: str, taker: str, name: str, versio
 
 
 def takers(connection: sa.Connection, name: str, version: str) -> list[tuple[str, str]]:
-    """Return the offices and systems that accept a version, as pairs of kind and id."""
+    """Return the subscribers of a message type version as (kind, ID) pairs."""
     c = TYPE_TAKER.c
     query = sa.select(c.kind, c.taker).where(c.type == name, c.version == version)
     return [(row.kind, row.taker) for row in connection.execute(query.order_by(c.kind, c.taker))]
@@ -157,7 +160,7 @@ def takers(connection: sa.Connection, name: str, version: str) -> list[tuple[str
 def stored_of(
     connection: sa.Connection, name: str, version: str, *, most: int
 ) -> Iterator[tuple[str, bytes]]:
-    """Yield id and digest of the newest packages of a version that are not purged."""
+    """Yield the ID and digest of the newest unpurged packages of a message type version."""
     query = (
         sa.select(PACKAGE.c.id, PACKAGE.c.digest)
         .join(MESSAGE, MESSAGE.c.package_id == PACKAGE.c.id)
@@ -170,7 +173,7 @@ def stored_of(
 
 
 def count_stored(connection: sa.Connection, name: str, version: str) -> int:
-    """Return the number of accepted messages of a version."""
+    """Return the number of accepted messages of a message type version."""
     query = (
         sa.select(sa.func.count())
         .select_from(MESSAGE)
@@ -187,7 +190,7 @@ def _takes(connection: sa.Connection) -> Takes:
 
 
 def _next(connection: sa.Connection) -> None:
-    """Raise the version; the lock on its row serialises changes."""
+    """Increment the message type registry's version; the row lock serialises changes."""
     connection.execute(sa.update(TYPE_CHANGE).values(version=TYPE_CHANGE.c.version + 1))
 
 

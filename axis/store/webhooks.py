@@ -33,12 +33,12 @@ class Webhook:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Pushes:
-    """The state of a system's notifications."""
+    """The counts and latest results of a system's webhook notifications."""
 
     waiting: int
     told: int
     last_told_at: datetime | None
-    answer: str | None  #: the last response to one that still waits
+    answer: str | None  #: the last response for a pending notification
 
 
 def set_webhook(connection: sa.Connection, webhook: Webhook) -> None:
@@ -75,7 +75,10 @@ def list_webhooks(connection: sa.Connection) -> list[Webhook]:
 def note_pushes(
     connection: sa.Connection, system_id: str, delivery_ids: Collection[UUID], *, at: datetime
 ) -> None:
-    """Add deliveries to notify a system of; repeat notifications older than :data:`TOLD_LATELY`."""
+    """Queue webhook notifications for deliveries of a system.
+
+    A notification that was already sent is repeated only if it is older than :data:`TOLD_LATELY`.
+    """
     if not delivery_ids:
         return
     rows = [_row(delivery_id, system_id, at) for delivery_id in delivery_ids]
@@ -97,7 +100,7 @@ def note_pushes(
 
 
 def note_missed(connection: sa.Connection, system_id: str, *, at: datetime, limit: int) -> int:
-    """Add open deliveries that no queue message named; return how many."""
+    """Queue notifications for open deliveries that have none yet, and return the count."""
     known = sa.select(WEBHOOK_PUSH.c.delivery_id).where(WEBHOOK_PUSH.c.delivery_id == DELIVERY.c.id)
     query = (
         sa.select(DELIVERY.c.id)
@@ -114,18 +117,18 @@ def note_missed(connection: sa.Connection, system_id: str, *, at: datetime, limi
 
 
 def forget_pushes(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:
-    """Delete the notifications of deliveries, so that they are notified like new ones."""
+    """Delete the webhook notifications of deliveries, so that they are treated as new."""
     connection.execute(sa.delete(WEBHOOK_PUSH).where(WEBHOOK_PUSH.c.delivery_id.in_(delivery_ids)))
 
 
 def claim_pushes(
     connection: sa.Connection, system_id: str, *, now: datetime, until: datetime, limit: int
 ) -> Sequence[ListedDelivery]:
-    """Claim due deliveries, so that other couriers leave them alone until ``until``.
+    """Claim due notifications, so that other webhook senders skip them until ``until``.
 
     After a crash they are due again at that time. Deliveries that ended meanwhile are left out.
     """
-    # The lock on the webhook serialises the claims of several couriers for this system.
+    # The lock on the webhook serialises the claims of several webhook senders for this system.
     connection.execute(
         sa.select(WEBHOOK.c.system_id).where(WEBHOOK.c.system_id == system_id).with_for_update()
     )
@@ -136,19 +139,19 @@ def claim_pushes(
         .limit(limit)
     )
     ids = list(connection.scalars(query))
-    waiting = still_waiting(connection, system_id, ids) if ids else {}
-    over = [delivery_id for delivery_id in ids if delivery_id not in waiting]
-    if over:
-        mine = WEBHOOK_PUSH.c.delivery_id.in_(over)
-        connection.execute(sa.update(WEBHOOK_PUSH).where(mine).values(due_at=None, answer="over"))
-    if waiting:
-        mine = WEBHOOK_PUSH.c.delivery_id.in_(waiting)
-        connection.execute(sa.update(WEBHOOK_PUSH).where(mine).values(due_at=until))
-    return [waiting[delivery_id] for delivery_id in ids if delivery_id in waiting]
+    pending = still_waiting(connection, system_id, ids) if ids else {}
+    ended = [delivery_id for delivery_id in ids if delivery_id not in pending]
+    if ended:
+        matches = WEBHOOK_PUSH.c.delivery_id.in_(ended)
+        connection.execute(sa.update(WEBHOOK_PUSH).where(matches).values(due_at=None, answer="over"))
+    if pending:
+        matches = WEBHOOK_PUSH.c.delivery_id.in_(pending)
+        connection.execute(sa.update(WEBHOOK_PUSH).where(matches).values(due_at=until))
+    return [pending[delivery_id] for delivery_id in ids if delivery_id in pending]
 
 
 def due_systems(connection: sa.Connection, *, now: datetime) -> list[str]:
-    """Return the systems with a webhook that have due notifications."""
+    """Return the systems whose webhook has due notifications."""
     query = (
         sa.select(WEBHOOK_PUSH.c.system_id)
         .distinct()
@@ -167,9 +170,10 @@ def mark_told(
     at: datetime,
     answer: str,
 ) -> None:
-    """Record that an endpoint accepted a notice of deliveries that were claimed ``until`` then.
+    """Record that a webhook accepted the notification of the claimed deliveries.
 
-    Deliveries that were requested or claimed again meanwhile stay due.
+    ``until`` is the end of the claim. Deliveries that were requested or claimed again in the
+    meantime stay due.
     """
     connection.execute(
         sa.update(WEBHOOK_PUSH)
@@ -186,7 +190,7 @@ def mark_told(
 def mark_failed(
     connection: sa.Connection, delivery_ids: Collection[UUID], *, due: datetime, answer: str
 ) -> None:
-    """Record that an endpoint did not accept a notice; its deliveries are due again at ``due``."""
+    """Record that a webhook did not accept a notification, and schedule a retry at ``due``."""
     connection.execute(
         sa.update(WEBHOOK_PUSH)
         .where(WEBHOOK_PUSH.c.delivery_id.in_(delivery_ids))
@@ -202,7 +206,7 @@ def replay_pushes(
     since: datetime | None = None,
     delivery_ids: Collection[UUID] = (),
 ) -> int:
-    """Notify a system again of its unconfirmed deliveries; return how many."""
+    """Requeue the notifications of a system's unconfirmed deliveries and return the count."""
     note_missed(connection, system_id, at=at, limit=1_000_000)
     open_ = sa.select(DELIVERY.c.id).where(
         DELIVERY.c.system_id == system_id, DELIVERY.c.state.in_(OPEN_VALUES)
@@ -220,30 +224,30 @@ def replay_pushes(
 
 
 def pushes_of(connection: sa.Connection, system_id: str) -> Pushes:
-    """Return the state of a system's notifications."""
-    mine = WEBHOOK_PUSH.c.system_id == system_id
+    """Return the counts and latest results of a system's webhook notifications."""
+    matches = WEBHOOK_PUSH.c.system_id == system_id
     row = connection.execute(
         sa.select(
             sa.func.count(WEBHOOK_PUSH.c.due_at),
             sa.func.count(WEBHOOK_PUSH.c.told_at),
-        ).where(mine)
+        ).where(matches)
     ).one()
     last = connection.scalar(
         sa.select(WEBHOOK_PUSH.c.told_at)
-        .where(mine, WEBHOOK_PUSH.c.told_at.is_not(None))
+        .where(matches, WEBHOOK_PUSH.c.told_at.is_not(None))
         .order_by(WEBHOOK_PUSH.c.told_at.desc())
         .limit(1)
     )
     answer = connection.scalar(
         sa.select(WEBHOOK_PUSH.c.answer)
-        .where(mine, WEBHOOK_PUSH.c.due_at.is_not(None), WEBHOOK_PUSH.c.answer.is_not(None))
+        .where(matches, WEBHOOK_PUSH.c.due_at.is_not(None), WEBHOOK_PUSH.c.answer.is_not(None))
         .limit(1)
     )
     return Pushes(waiting=row[0], told=row[1], last_told_at=last, answer=answer)
 
 
 def webhook_healths(connection: sa.Connection) -> Mapping[str, Health]:
-    """Return system id → health, for failing endpoints."""
+    """Return the health record of every failing webhook, by system ID."""
     return {
         row.system_id: Health(
             failures=row.failures, next_try_at=row.next_try_at, opened_at=row.opened_at
@@ -255,7 +259,7 @@ def webhook_healths(connection: sa.Connection) -> Mapping[str, Health]:
 def save_webhook_health(
     connection: sa.Connection, system_id: str, health: Health, reason: str
 ) -> None:
-    """Record that an endpoint failed."""
+    """Record that a system's webhook endpoint failed."""
     recover_webhook(connection, system_id)
     connection.execute(
         sa.insert(WEBHOOK_HEALTH).values(
@@ -269,7 +273,7 @@ def save_webhook_health(
 
 
 def recover_webhook(connection: sa.Connection, system_id: str) -> None:
-    """Record that an endpoint works."""
+    """Record that a system's webhook endpoint works again."""
     query = sa.delete(WEBHOOK_HEALTH).where(WEBHOOK_HEALTH.c.system_id == system_id)
     connection.execute(query)
 
@@ -285,6 +289,6 @@ def _row(delivery_id: UUID, system_id: str, at: datetime) -> dict[str, Any]:
 
 
 def _insert(connection: sa.Connection, rows: Sequence[Mapping[str, Any]]) -> sa.Insert:
-    """Return an insert that keeps existing rows, which another courier may have added."""
+    """Build an INSERT of notifications that skips rows added by another webhook sender."""
     new: sa.Insert = upsert(connection, WEBHOOK_PUSH).values(rows).on_conflict_do_nothing()
     return new

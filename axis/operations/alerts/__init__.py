@@ -1,1 +1,1 @@
-"""Alert people to problems by mail and webhook, once and again until somebody acknowledges them."""
+"""Send alerts by mail and webhook, and repeat them until they are acknowledged."""

@@ -1,4 +1,4 @@
-"""Write alert messages as mail and as JSON for webhooks; pure functions."""
+"""Compose alert messages as mail and as JSON for webhooks."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ _WORDS: Final[Mapping[Lang, Mapping[str, str]]] = {
 
 
 def plain(alarm: AlarmRecord) -> dict[str, Any]:
-    """Return an alarm as it is stored in a message."""
+    """Convert an alarm to the dictionary that is stored in an alert message."""
     return {
         "code": alarm.code,
         "subject": alarm.subject,
@@ -78,12 +78,12 @@ def write(
     round_of: str,
     now: datetime,
 ) -> list[Message]:
-    """Return one message for each target; the same arguments give the same message ids.
+    """Build one alert message per recipient, with a deterministic message ID.
 
     Args:
         kind: the reason for the message.
-        alarms: the alarms; all of them are in one message.
-        targets: (channel, address) of each receiver.
+        alarms: the alarms to report; each message contains all of them.
+        targets: the (channel, address) pair of each recipient.
         round_of: a key that differs each time the same alarms are reported.
         now: the current time.
     """
@@ -102,7 +102,7 @@ def write(
 
 
 def mail_of(message: Message, *, sender: str, name: str, lang: Lang) -> EmailMessage:
-    """Return a message as mail; a retry has the same Message-ID."""
+    """Render an alert message as mail; a retry has the same Message-ID."""
     words = _WORDS[lang]
     kind = Kind(message.kind)
     codes = sorted({str(alarm["code"]) for alarm in message.alarms})
@@ -128,7 +128,7 @@ def _text(message: Message, lang: Lang) -> str:
     words = _WORDS[lang]
     if message.kind == Kind.TEST:
         return words["test"] + "\n"
-    parts = []
+    paragraphs = []
     for alarm in message.alarms:
         refusal = _refusal(alarm)
         lines = [
@@ -140,12 +140,12 @@ def _text(message: Message, lang: Lang) -> str:
             command = f"axis alert ack {alarm['code']} {shlex.quote(alarm['subject'])}"
             lines.append(f"  {words['next']}: {one_line(refusal.hint(lang))}")
             lines.append(f"  {words['ack']}: {one_line(command)}")
-        parts.append("\n".join(lines))
-    return "\n\n".join(parts) + f"\n\n{words['foot']}\n"
+        paragraphs.append("\n".join(lines))
+    return "\n\n".join(paragraphs) + f"\n\n{words['foot']}\n"
 
 
 def body_of(message: Message, *, name: str) -> bytes:
-    """Return a message as JSON for a webhook."""
+    """Render an alert message as the JSON body of a webhook request."""
     return msgspec.json.encode(
         {
             "message_id": message.id,

@@ -1,13 +1,13 @@
-"""Decide which alerts are due, from alarms, earlier alerts, silences and the time; pure functions.
+"""Decide which alerts are due, given the alarms, earlier alerts, silences and the time.
 
 =========  =======================================================================================
-raised     lasts longer than ``settle_s``, and no alert was sent yet
-again      still lasts ``again_s`` after the last alert, and nobody acknowledged it
-escalated  still lasts ``escalate_after_s`` after the first alert, and nobody acknowledged it
-over       has ended, and an alert had been sent
+raised     the alarm has lasted longer than ``settle_s``, and no alert was sent yet
+again      the alarm is still active and unacknowledged ``again_s`` after the last alert
+escalated  the alarm is still active and unacknowledged ``escalate_after_s`` after the first alert
+over       the alarm has ended, and an alert had been sent
 =========  =======================================================================================
 
-A silenced alarm sends no alerts; if it still lasts when the silence ends, they are sent then.
+A silenced alarm sends no alerts. If it is still active when the silence ends, they are sent then.
 """
 
 from __future__ import annotations
@@ -43,71 +43,71 @@ class Decision:
     forgotten: list[Key] = field(default_factory=list)
 
     def tell(self, kind: Kind, alarm: AlarmRecord) -> None:
-        """Add an alert."""
+        """Add an alert about an alarm to the alerts that are to be sent."""
         self.told.setdefault(kind, []).append(alarm)
 
 
 def decide(
     alarms: Iterable[AlarmRecord],
-    cares: Mapping[Key, Care],
+    states: Mapping[Key, Care],
     silences: Sequence[Silence],
     settings: AlertSettings,
     *,
     now: datetime,
 ) -> Decision:
-    """Return the alerts that are due, and the state to store with them.
+    """Return the alerts that are due, and the notification state to store with them.
 
     Args:
-        alarms: current ones, and those that have ended.
-        cares: what was sent about each alarm, and who acknowledged it.
-        silences: those in force now.
-        settings: the delays.
+        alarms: the active alarms and the ended alarms.
+        states: the notification state of each alarm, including its acknowledgement.
+        silences: the silences that are currently in force.
+        settings: the alert settings, which define the delays.
         now: the current time.
     """
     decision = Decision()
     for alarm in alarms:
         key = (alarm.code, alarm.subject)
-        care = cares.get(key)
-        is_known = care is not None and care.first_at == alarm.first_at
+        state = states.get(key)
+        is_known = state is not None and state.first_at == alarm.first_at
         if alarm.ended_at is not None:
-            if care is not None:
-                if care.told and not is_silent(alarm, silences):
+            if state is not None:
+                if state.told and not is_silent(alarm, silences):
                     decision.tell(Kind.OVER, alarm)
                 decision.forgotten.append(key)
             continue
         if is_silent(alarm, silences):
             continue
-        if care is None or not is_known:
-            care = Care(code=alarm.code, subject=alarm.subject, first_at=alarm.first_at)
-        told = _of_one(alarm, care, settings, now, decision)
-        if told != care or not is_known:
-            decision.cares.append(told)
+        if state is None or not is_known:
+            state = Care(code=alarm.code, subject=alarm.subject, first_at=alarm.first_at)
+        new_state = _of_one(alarm, state, settings, now, decision)
+        if new_state != state or not is_known:
+            decision.cares.append(new_state)
     return decision
 
 
 def _of_one(
-    alarm: AlarmRecord, care: Care, settings: AlertSettings, now: datetime, decision: Decision
+    alarm: AlarmRecord, state: Care, settings: AlertSettings, now: datetime, decision: Decision
 ) -> Care:
-    if care.acked_at is not None:
-        return care
+    if state.acked_at is not None:
+        return state
     settled = alarm.first_at + timedelta(seconds=settings.settle_s)
-    if care.told_at is None:
+    if state.told_at is None:
         if now < settled:
-            return care
+            return state
         decision.tell(Kind.RAISED, alarm)
-        return replace(care, told_at=now, told=1)
-    can_escalate = bool(settings.escalate_to) and care.escalated_at is None
+        return replace(state, told_at=now, told=1)
+    can_escalate = bool(settings.escalate_to) and state.escalated_at is None
     if can_escalate and now >= settled + timedelta(seconds=settings.escalate_after_s):
         decision.tell(Kind.ESCALATED, alarm)
-        return replace(care, escalated_at=now)
-    if now >= care.told_at + timedelta(seconds=settings.again_s):
+        return replace(state, escalated_at=now)
+    if now >= state.told_at + timedelta(seconds=settings.again_s):
         decision.tell(Kind.AGAIN, alarm)
-        return replace(care, told_at=now, told=care.told + 1)
-    return care
+        return replace(state, told_at=now, told=state.told + 1)
+    return state
 
 
 def is_silent(alarm: AlarmRecord, silences: Iterable[Silence]) -> bool:
-    """Return whether a silence covers an alarm."""
+    """Return whether an alarm matches one of the silence rules."""
     return any(
         fnmatchcase(alarm.code, silence.code) and fnmatchcase(alarm.subject, silence.subject)
         for silence in silences

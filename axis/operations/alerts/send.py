@@ -1,4 +1,4 @@
-"""Send one alert message by SMTP, or to a webhook with the same signature as the courier's."""
+"""Send an alert message by SMTP or to a webhook, signed like other webhook requests."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _SECURITY: Final = ("starttls", "tls", "none")
 
 
 def targets(settings: AlertSettings) -> list[tuple[str, str]]:
-    """Return the receivers of all alerts, as (channel, address)."""
+    """Return the (channel, address) pairs of the recipients that receive all alerts."""
     mail = [(MAIL, address) for address in settings.mail_to]
     return [*mail, *(("webhook", url) for url in settings.webhooks)]
 
@@ -32,7 +32,7 @@ def check_settings(settings: AlertSettings) -> None:
     """Check that alerts can be sent with these settings.
 
     Raises:
-        AxisError: ``alert.settings``: a setting is invalid, or one that it needs is missing.
+        AxisError: ``alert.settings``: a setting is invalid, or a required setting is missing.
         AxisError: ``webhook.url``: a URL is not allowed for webhooks.
     """
     if settings.smtp_security not in _SECURITY:
@@ -56,7 +56,7 @@ def check_settings(settings: AlertSettings) -> None:
 
 
 class Sender:
-    """Sends messages; :meth:`close` ends its connections."""
+    """A sender of alert messages by mail and webhook; call :meth:`close` after use."""
 
     def __init__(self, settings: Settings) -> None:
         alerts, courier = settings.alerts, settings.courier
@@ -70,11 +70,11 @@ class Sender:
         )
 
     async def push(self, message: Message) -> str:
-        """Push a message to a webhook and return its answer.
+        """Post an alert message to its webhook and return the HTTP status as text.
 
         Raises:
             AxisError: the message was not delivered.
-            AxisError: ``ledger.key-unreadable``: the courier's key is missing.
+            AxisError: ``ledger.key-unreadable``: the webhook sender's key is missing.
         """
         key = read_courier_key(self._settings.path(self._settings.courier.key))
         body = body_of(message, name=self.name)
@@ -83,11 +83,11 @@ class Sender:
         return f"HTTP {await self._reach.push(signed)}"
 
     def mail(self, message: Message) -> str:
-        """Hand a message to the mail server and return what came back.
+        """Send an alert message by mail and return a description of the result.
 
         Raises:
-            AxisError: ``alert.mail-unsent``: it was not taken.
-            AxisError: the password's file cannot be used.
+            AxisError: ``alert.mail-unsent``: the mail server did not accept the message.
+            AxisError: the SMTP password file cannot be used.
         """
         alerts = self._alerts
         sender = alerts.mail_from or f"axis@{socket.getfqdn()}"
@@ -96,11 +96,11 @@ class Sender:
         return self.hand_over(mail)
 
     def hand_over(self, mail: EmailMessage) -> str:
-        """Hand a mail to the mail server and return what came back.
+        """Submit an email to the mail server and return a description of the result.
 
         Raises:
-            AxisError: ``alert.mail-unsent``: it was not taken.
-            AxisError: the password's file cannot be used.
+            AxisError: ``alert.mail-unsent``: the mail server did not accept the email.
+            AxisError: the SMTP password file cannot be used.
         """
         try:
             return self._send(mail)
@@ -133,5 +133,5 @@ class Sender:
         return "taken by the mail server"
 
     async def close(self) -> None:
-        """Close connections."""
+        """Close the connections to webhooks."""
         await self._reach.close()

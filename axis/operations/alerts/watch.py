@@ -1,4 +1,4 @@
-"""Run the checks of ``axis doctor`` periodically, and turn what they find into alarms and alerts.
+"""Run the ``axis doctor`` checks periodically, and turn problems into alarms and alerts.
 
 1. Run the checks.
 2. Store new problems as alarms, and end the alarms of problems that are gone.
@@ -49,14 +49,17 @@ from axis.store.engine import transaction
 
 log = logging.getLogger(__name__)
 
-#: A claimed message that was not sent is due again after this; longer than any sending takes.
+#: A claimed but unsent message is due again after this time, which is longer than any send takes.
 LEASE: Final = timedelta(minutes=5)
 AT_ONCE: Final = 50
 _ALARMING: Final = frozenset({Verdict.WARNING, Verdict.WRONG})
 
 
 class Watch:
-    """Runs the steps above; ``axis clock`` calls :meth:`round` periodically."""
+    """A monitor that runs the health checks, records alarms and sends alerts.
+
+    ``axis clock`` calls :meth:`round` periodically.
+    """
 
     def __init__(
         self,
@@ -70,9 +73,9 @@ class Watch:
 
         Args:
             engine: the database.
-            settings: of the installation.
+            settings: the settings of the installation.
             clock: returns the current time.
-            look: runs the checks.
+            look: runs the health checks.
         """
         self._engine = engine
         self._settings = settings
@@ -80,73 +83,77 @@ class Watch:
         self._look = look
 
     async def round(self) -> None:
-        """Run steps 1 to 4 once.
+        """Run the health checks once, update the alarms and send the due alerts.
 
         Raises:
-            DatabaseUnavailableError: the next round does the rest.
+            DatabaseUnavailableError: the database is unreachable; the next run finishes the work.
             AxisError: alerts cannot be sent with these settings.
         """
         check_settings(self._settings.alerts)
-        answers = await asyncio.to_thread(self._look, self._settings)
-        await asyncio.to_thread(self.record, answers)
+        outcomes = await asyncio.to_thread(self._look, self._settings)
+        await asyncio.to_thread(self.record, outcomes)
         await asyncio.to_thread(self.decide)
         await self.send()
 
     def record(self, answers: Iterable[Answer]) -> None:
-        """Step 2: raise and end alarms. A check that could not run leaves its alarms unchanged."""
+        """Raise and end alarms according to the check results (step 2).
+
+        A check that could not run leaves its alarms unchanged.
+        """
         now = self._clock()
         with transaction(self._engine) as connection:
             before = {result.name: result for result in check_results(connection)}
             results = []
-            for answer in answers:
+            for outcome in answers:
                 alarming = [
-                    trouble for trouble in answer.troubles if verdict_of(trouble) in _ALARMING
+                    problem for problem in outcome.troubles if verdict_of(problem) in _ALARMING
                 ]
-                for trouble in alarming:
-                    raise_alarm(connection, trouble.refusal, subject_of(trouble), at=now)
-                raised = {(trouble.code, subject_of(trouble)[:512]) for trouble in alarming}
-                old = before.get(answer.check.name)
+                for problem in alarming:
+                    raise_alarm(connection, problem.refusal, subject_of(problem), at=now)
+                raised = {(problem.code, subject_of(problem)[:512]) for problem in alarming}
+                old = before.get(outcome.check.name)
                 known = {(code, subject) for code, subject in (old.troubles if old else ())}
-                if answer.verdict is Verdict.UNKNOWN:
+                if outcome.verdict is Verdict.UNKNOWN:
                     raised |= known
                 for code, subject in sorted(known - raised):
                     end_alarms(connection, code, [subject], at=now)
                 results.append(
                     CheckResult(
-                        name=answer.check.name,
+                        name=outcome.check.name,
                         at=now,
-                        verdict=answer.verdict.value,
-                        facts=dict(answer.facts),
+                        verdict=outcome.verdict.value,
+                        facts=dict(outcome.facts),
                         troubles=sorted(list(key) for key in raised),
                     )
                 )
             save_check_results(connection, results)
 
     def decide(self) -> Decision:
-        """Step 3: store alerts that are due, in one transaction with the state that they change."""
+        """Store the due alerts and the new notification state in one transaction (step 3)."""
         now, settings = self._clock(), self._settings.alerts
         if not targets(settings):
-            return Decision()  # receivers that are configured later get all alarms that last then
+            # Recipients that are configured later are alerted to all alarms active at that time.
+            return Decision()
         with transaction(self._engine) as connection:
             known = cares(connection)
             current = alarms(connection)
             if known.keys() - {(alarm.code, alarm.subject) for alarm in current}:
                 current = alarms(connection, over=True)
             decision = decide(current, known, silences(connection, at=now), settings, now=now)
-            everybody = targets(settings)
-            for kind, told in decision.told.items():
-                whom = (
+            all_targets = targets(settings)
+            for kind, reported in decision.told.items():
+                recipients = (
                     [(MAIL, address) for address in settings.escalate_to]
                     if kind is Kind.ESCALATED
-                    else everybody
+                    else all_targets
                 )
-                name = _round_of(kind, told, decision)
-                add_messages(connection, write(kind, told, whom, round_of=name, now=now))
-            for care in decision.cares:
-                save_care(connection, care)
+                name = _round_of(kind, reported, decision)
+                add_messages(connection, write(kind, reported, recipients, round_of=name, now=now))
+            for state in decision.cares:
+                save_care(connection, state)
             forget_cares(connection, decision.forgotten)
-        for kind, told in decision.told.items():
-            for alarm in told:
+        for kind, reported in decision.told.items():
+            for alarm in reported:
                 log.warning(
                     "alarm",
                     extra={"kind": kind.value, "code": alarm.code, "subject": alarm.subject},
@@ -154,7 +161,7 @@ class Watch:
         return decision
 
     async def send(self) -> None:
-        """Step 4: send the messages that are due; retry failed ones with exponential back-off."""
+        """Send the due alert messages, retrying failures with exponential back-off (step 4)."""
         now = self._clock()
         with transaction(self._engine) as connection:
             due = claim_messages(connection, now=now, until=now + LEASE, limit=AT_ONCE)
@@ -162,7 +169,7 @@ class Watch:
             await self.send_these(due)
 
     async def send_these(self, due: Sequence[Message]) -> list[AxisError | None]:
-        """Send claimed messages; return for each its error, or None."""
+        """Send claimed alert messages and return the error of each, or None on success."""
         sender = Sender(self._settings)
         try:
             return [await self._send_one(sender, message) for message in due]
@@ -198,10 +205,10 @@ class Watch:
             mark_unsent(connection, message.id, due=due, answer=answer)
 
 
-def _round_of(kind: Kind, told: Sequence[AlarmRecord], decision: Decision) -> str:
-    times = {(care.code, care.subject): care.told for care in decision.cares}
+def _round_of(kind: Kind, reported: Sequence[AlarmRecord], decision: Decision) -> str:
+    times = {(state.code, state.subject): state.told for state in decision.cares}
     return "|".join(
         f"{alarm.code} {alarm.subject} {alarm.first_at.isoformat()}"
         f" {times.get((alarm.code, alarm.subject), 0)}"
-        for alarm in told
+        for alarm in reported
     )

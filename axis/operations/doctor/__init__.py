@@ -1,1 +1,1 @@
-"""Check an installation: report what is wrong, why it matters, and what to do."""
+"""Check an installation and report each problem with its impact and remedy."""

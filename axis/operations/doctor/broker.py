@@ -35,13 +35,13 @@ from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
 from axis.store.systems import queued_systems
 
-#: RabbitMQ under an alarm confirms nothing: how long to wait for a confirm.
+#: Time to wait for a publisher confirm. RabbitMQ confirms nothing during a resource alarm.
 _CONFIRM_S: Final = 1.5
 _MANAGEMENT_S: Final = 2.0
 
 
 class Seen(NamedTuple):
-    """The state of an existing queue."""
+    """The message and consumer counts of an existing queue."""
 
     messages: int
     consumers: int
@@ -49,7 +49,7 @@ class Seen(NamedTuple):
 
 @dataclass(slots=True)
 class Broker:
-    """The state of RabbitMQ."""
+    """A snapshot of the state of RabbitMQ, used by the health checks."""
 
     version: str = ""
     cluster: str = ""
@@ -57,16 +57,17 @@ class Broker:
     queues: dict[str, Seen] = field(default_factory=dict)
     unsafe: list[UnsafeQueueError] = field(default_factory=list)
     takes: bool = True  #: a publish was confirmed
-    managed: bool = False  #: the management API answered
-    management: str = ""  #: where that is
-    unseen: str = ""  #: why it did not
+    managed: bool = False  #: the management API responded
+    management: str = ""  #: the URL of the management API
+    unseen: str = ""  #: the reason why the management API did not respond
     alarms: list[str] = field(default_factory=list)
     nodes: list[Mapping[str, Any]] = field(default_factory=list)
     policies: list[Mapping[str, Any]] = field(default_factory=list)
-    details: list[Mapping[str, Any]] = field(default_factory=list)  #: of queues
-    leaderless: set[str] = field(default_factory=set)  #: queues
-    vhosts: frozenset[str] | None = None  #: that the axis may enter; None: cannot be seen
-    clock: tuple[datetime, datetime] | None = None  #: RabbitMQ's, and ours in that moment
+    details: list[Mapping[str, Any]] = field(default_factory=list)  #: details of the queues
+    leaderless: set[str] = field(default_factory=set)  #: queues without a leader
+    vhosts: frozenset[str] | None = None  #: virtual hosts that the axis may access; None if unknown
+    #: RabbitMQ's time and the local time at the same moment
+    clock: tuple[datetime, datetime] | None = None
 
     def policies_of(self, queue: str) -> list[Mapping[str, Any]]:
         """Return the policies that match a queue."""
@@ -82,7 +83,7 @@ def look(settings: Settings, engine: sa.Engine, now: Callable[[], datetime]) -> 
     """Read the state of RabbitMQ.
 
     Raises:
-        BusUnavailableError: it cannot be reached.
+        BusUnavailableError: RabbitMQ cannot be reached.
     """
     systems: list[str] = []
     try:
@@ -109,9 +110,9 @@ def look(settings: Settings, engine: sa.Engine, now: Callable[[], datetime]) -> 
 
 async def _ask(url: str, broker: Broker) -> None:
     async with connected(url, name="axis doctor") as connection:
-        said: Mapping[str, Any] = getattr(connection, "server_properties", {})
-        broker.version = str(said.get("version", "–"))
-        broker.cluster = str(said.get("cluster_name", "–"))
+        properties: Mapping[str, Any] = getattr(connection, "server_properties", {})
+        broker.version = str(properties.get("version", "–"))
+        broker.cluster = str(properties.get("cluster_name", "–"))
         for queue, arguments in broker.wanted.items():
             await _ask_queue(connection, broker, queue, arguments)
         broker.takes = await _takes(connection)
@@ -125,10 +126,10 @@ async def _ask_queue(
 ) -> None:
     channel = await open_channel(connection, confirms=False)
     try:
-        answer = await channel.queue_declare(queue, passive=True)
+        declared = await channel.queue_declare(queue, passive=True)
     except ChannelNotFoundEntity:
-        return  # missing; the processes declare it, not this check
-    broker.queues[queue] = Seen(answer.message_count or 0, answer.consumer_count or 0)
+        return  # The queue is missing. The processes declare it, not this check.
+    broker.queues[queue] = Seen(declared.message_count or 0, declared.consumer_count or 0)
     try:
         await declare_queue(channel, queue, arguments)
     except UnsafeQueueError as error:
@@ -138,9 +139,10 @@ async def _ask_queue(
 
 
 async def _takes(connection: AbstractConnection) -> bool:
-    """Return whether RabbitMQ confirms an unroutable message; without an alarm it does so at once.
+    """Return whether RabbitMQ confirms published messages promptly.
 
-    Publishes twice: under an alarm, RabbitMQ stops reading only after the first publish.
+    The probe is an unroutable message. It is published twice, because during a resource alarm
+    RabbitMQ stops reading only after the first publish.
     """
     channel = await open_channel(connection, confirms=True)
     try:
@@ -185,10 +187,11 @@ def _look_from_above(settings: Settings, broker: Broker, now: Callable[[], datet
 
 
 def _leaderless(view: View, vhost: str, queues: Iterable[str]) -> set[str]:
-    """Return the queues without a leader; newer versions list them with their former leader.
+    """Return the quorum queues that have no leader.
 
-    Where the health check for this is missing (RabbitMQ 4.0), the queues are asked one by one, in
-    the given order, as far as time allows.
+    Newer RabbitMQ versions list such queues with their former leader, so a health check is used. If
+    that check is missing (RabbitMQ 4.0), the queues are queried one by one in the given order, as
+    far as time allows.
     """
     check = view.ask("health", "checks", "quorum-queues-without-elected-leaders", "vhost", vhost)
     if check.status_code == 503:
@@ -201,7 +204,7 @@ def _leaderless(view: View, vhost: str, queues: Iterable[str]) -> set[str]:
         try:
             status = view.ask("queues", "quorum", vhost, queue, "status")
         except BusUnavailableError:
-            break  # a silent node; the other checks must still be made
+            break  # A node does not respond, but the other checks must still run.
         if status.is_success and not any(
             replica.get("Raft State") == "leader" for replica in status.json()
         ):

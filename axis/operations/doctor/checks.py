@@ -1,4 +1,4 @@
-"""The table of checks: name, what is checked, why it matters, and which checks must pass first."""
+"""The list of health checks, with their descriptions and prerequisites."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ _FULL: Final = 0.85
 
 
 def database(context: CheckContext, findings: Findings) -> None:
-    """The database answers, has this version's tables, and has free connections."""
+    """Check that the database responds and has the current schema and free connections."""
     _demand_file(context)
     with transaction(context.engine) as connection:
         server = server_of(connection)
@@ -33,7 +33,7 @@ def database(context: CheckContext, findings: Findings) -> None:
 
 
 def judge_server(server: Server, findings: Findings) -> None:
-    """Report a PostgreSQL that is too old or has too few free connections."""
+    """Report a PostgreSQL server that is too old or has too few free connections."""
     findings.note(connections=server.connections, most=server.most)
     if server.version < _OLDEST:
         findings.add(
@@ -46,7 +46,7 @@ def judge_server(server: Server, findings: Findings) -> None:
 
 
 def durable(context: CheckContext, findings: Findings) -> None:
-    """Committed data survives a power cut."""
+    """Check that committed data survives a power failure."""
     with transaction(context.engine) as connection:
         values = durability(connection)
         server = server_of(connection)
@@ -75,12 +75,12 @@ def durable(context: CheckContext, findings: Findings) -> None:
 
 
 def grants(context: CheckContext, findings: Findings) -> None:
-    """The database's roles have the rights that they need, and no more."""
+    """Check that the database roles have exactly the privileges that they need."""
     with transaction(context.engine) as connection:
         server = server_of(connection)
         gaps = right_gaps(connection)
-        bare = unguarded(connection)
-    for table in bare:
+        unprotected = unguarded(connection)
+    for table in unprotected:
         findings.add(AxisError("doctor.trigger-absent", table=table))
     if server is None:
         return

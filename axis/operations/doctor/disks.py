@@ -20,16 +20,16 @@ class FreeSpace(NamedTuple):
 
 
 def free_space(path: Path) -> FreeSpace:
-    """Return the free space of the disk that holds a path, or would hold it."""
-    there = _nearest(path)
-    facts = os.statvfs(there)
+    """Return the free space of the disk that holds a path, which need not exist yet."""
+    existing = _nearest(path)
+    facts = os.statvfs(existing)
     files = facts.f_favail if facts.f_files else 1 << 62
-    return FreeSpace(there.stat().st_dev, facts.f_bavail * facts.f_frsize, files)
+    return FreeSpace(existing.stat().st_dev, facts.f_bavail * facts.f_frsize, files)
 
 
 def file_system_of(path: Path) -> str:
-    """Return the type of a path's file system; ``unknown`` if the system does not tell."""
-    there = str(_nearest(path).resolve())
+    """Return the file system type of a path, or ``unknown`` if it cannot be determined."""
+    existing = str(_nearest(path).resolve())
     best, kind = "", "unknown"
     try:
         lines = Path("/proc/mounts").read_text(encoding="utf-8", errors="replace").splitlines()
@@ -38,14 +38,14 @@ def file_system_of(path: Path) -> str:
     for line in lines:
         _, mount, found, *_ = line.split(" ")
         mount = mount.replace("\\040", " ")
-        below = there == mount or there.startswith(mount.rstrip("/") + "/")
+        below = existing == mount or existing.startswith(mount.rstrip("/") + "/")
         if below and len(mount) >= len(best):
             best, kind = mount, found
     return kind
 
 
 def is_remote(kind: str) -> bool:
-    """Return whether a type of file system is on another machine."""
+    """Return whether a file system type is a network file system."""
     return kind in _REMOTE
 
 

@@ -1,4 +1,4 @@
-"""The problems that checks report; errors from other packages keep their own codes."""
+"""Errors that health checks report; errors from other packages keep their own codes."""
 
 from __future__ import annotations
 
@@ -6,6 +6,6 @@ from axis.errors import AxisError
 
 
 class NoAnswerError(AxisError):
-    """A check did not end in time."""
+    """A health check did not finish in time."""
 
     code = "doctor.no-answer"

@@ -35,7 +35,7 @@ _MB: Final = 1_000_000
 
 
 def settings(context: CheckContext, findings: Findings) -> None:
-    """No setting is insecure or meant only for trials."""
+    """Check that no setting is insecure or meant only for testing."""
     settings = context.settings
     gateway = settings.gateway
     findings.note(home=settings.home, gateway=f"{gateway.host}:{gateway.port}")
@@ -50,7 +50,7 @@ def settings(context: CheckContext, findings: Findings) -> None:
 
 
 def secrets(context: CheckContext, findings: Findings) -> None:
-    """Every key file exists, and no other account can read it."""
+    """Check that every key file exists and that no other account can read it."""
     count = 0
     for key, path in _secrets(context.settings):
         try:
@@ -89,7 +89,7 @@ def _secrets(settings: Settings) -> Iterator[tuple[str, Path]]:
 
 
 def bodies(context: CheckContext, findings: Findings) -> None:
-    """The body store returns what is written to it, and its disk is persistent."""
+    """Check that the body store can write and read data, and that its disk is persistent."""
     settings = context.settings.bodies
     root = context.settings.path(settings.path)
     if not root.is_dir():
@@ -97,9 +97,9 @@ def bodies(context: CheckContext, findings: Findings) -> None:
     check_bodies(context.settings)
     store = open_bodies(context.settings)
     probe = b"axis doctor " + os.urandom(4096)
-    began = time.monotonic()
+    started = time.monotonic()
     stored = store.put(probe)
-    took = time.monotonic() - began
+    took = time.monotonic() - started
     try:
         if store.read(stored.digest) != probe:
             raise BodyCorruptError(digest=stored.digest.hex(), got="–")
@@ -118,7 +118,7 @@ def bodies(context: CheckContext, findings: Findings) -> None:
 
 
 def disk(context: CheckContext, findings: Findings) -> None:
-    """Disks have enough space, also for the coming weeks."""
+    """Check that the disks have enough free space for the coming weeks."""
     settings = context.settings
     week = 0
     if not settings.bodies.url:  # S3 uses no local disk
@@ -135,38 +135,38 @@ def disk(context: CheckContext, findings: Findings) -> None:
     findings.note(mb_per_day=round(per_day / _MB))
     seen: set[int] = set()
     for path in places:
-        room = free_space(path)
-        if room.device in seen:
+        space = free_space(path)
+        if space.device in seen:
             continue
-        seen.add(room.device)
-        left = room.free_bytes - settings.intake.free_bytes
+        seen.add(space.device)
+        left = space.free_bytes - settings.intake.free_bytes
         days = int(max(0, left) / per_day) if per_day else None
-        free_mb = room.free_bytes // _MB
+        free_mb = space.free_bytes // _MB
         findings.note(**{f"free_mb_of_{path.name or 'root'}": free_mb})
-        if left <= 0 or room.free_files < 1000:
+        if left <= 0 or space.free_files < 1000:
             findings.add(AxisError("doctor.disk-full", path=str(path), free_mb=free_mb, days=0))
         elif days is not None and days < settings.doctor.disk_days:
             findings.add(AxisError("doctor.disk", path=str(path), free_mb=free_mb, days=days))
 
 
 def clocks(context: CheckContext, findings: Findings) -> None:
-    """The clocks of this machine, the database and RabbitMQ agree."""
-    most = context.settings.doctor.clock_s
+    """Check that the clocks of this machine, the database and RabbitMQ agree."""
+    max_skew_s = context.settings.doctor.clock_s
     with transaction(context.engine) as connection:
         before = context.now()
         theirs = time_of(connection)
         ours = before + (context.now() - before) / 2
     if theirs is not None:
-        _compare("the database", (theirs - ours).total_seconds(), most, findings)
+        _compare("the database", (theirs - ours).total_seconds(), max_skew_s, findings)
     try:
         clock = context.broker.clock
     except BusUnavailableError:
-        clock = None  # the check of RabbitMQ reports it
+        clock = None  # the RabbitMQ check reports this error
     if clock is not None:
-        _compare("RabbitMQ", (clock[0] - clock[1]).total_seconds(), most + _COARSE_S, findings)
+        _compare("RabbitMQ", (clock[0] - clock[1]).total_seconds(), max_skew_s + _COARSE_S, findings)
 
 
-def _compare(other: str, seconds: float, most: float, findings: Findings) -> None:
+def _compare(other: str, seconds: float, max_skew_s: float, findings: Findings) -> None:
     findings.note(**{f"{other.removeprefix('the ').lower()}_ms": round(seconds * 1000)})
-    if abs(seconds) > most:
+    if abs(seconds) > max_skew_s:
         findings.add(AxisError("doctor.clock-differs", other=other, seconds=f"{seconds:+.1f}"))

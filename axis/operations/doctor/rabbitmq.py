@@ -1,4 +1,4 @@
-"""Checks of RabbitMQ: version, alarms, and queues that lose no messages."""
+"""Health checks of RabbitMQ: its version, resource alarms and queue safety."""
 
 from __future__ import annotations
 
@@ -21,29 +21,29 @@ _BOUNDS: Final = ("max-length", "max-length-bytes")
 
 
 def broker(context: CheckContext, findings: Findings) -> None:
-    """RabbitMQ answers, and its version is supported."""
-    seen = context.broker
-    findings.note(version=seen.version, cluster=seen.cluster)
-    if _numbers(seen.version) < _OLDEST:
+    """Check that RabbitMQ responds and that its version is supported."""
+    broker_state = context.broker
+    findings.note(version=broker_state.version, cluster=broker_state.cluster)
+    if _numbers(broker_state.version) < _OLDEST:
         expected = ".".join(map(str, _OLDEST))
         findings.add(
-            AxisError("doctor.broker-old", got=seen.version, expected=f"{expected} or newer")
+            AxisError("doctor.broker-old", got=broker_state.version, expected=f"{expected} or newer")
         )
-    if not seen.managed:
-        findings.add(AxisError("doctor.broker-unseen", url=seen.management, reason=seen.unseen))
+    if not broker_state.managed:
+        findings.add(AxisError("doctor.broker-unseen", url=broker_state.management, reason=broker_state.unseen))
 
 
 def alarms(context: CheckContext, findings: Findings) -> None:
-    """RabbitMQ accepts messages, and would stop accepting before its disk is full."""
-    seen = context.broker
-    findings.note(takes="yes" if seen.takes else "no")
-    if seen.alarms or not seen.takes:
+    """Check that RabbitMQ accepts messages and would stop before its disk is full."""
+    broker_state = context.broker
+    findings.note(takes="yes" if broker_state.takes else "no")
+    if broker_state.alarms or not broker_state.takes:
         findings.add(
             AxisError(
-                "doctor.broker-alarm", reason=", ".join(seen.alarms) or "a publish is not confirmed"
+                "doctor.broker-alarm", reason=", ".join(broker_state.alarms) or "a publish is not confirmed"
             )
         )
-    for node in seen.nodes:
+    for node in broker_state.nodes:
         limit = node.get("disk_free_limit")
         if isinstance(limit, int) and limit < _DISK_LIMIT:
             name = str(node.get("name"))
@@ -53,19 +53,19 @@ def alarms(context: CheckContext, findings: Findings) -> None:
 
 
 def queues(context: CheckContext, findings: Findings) -> None:
-    """Every queue is a quorum queue that rejects messages when full, and has all its replicas."""
-    seen = context.broker
-    findings.note(queues=len(seen.queues), wanted=len(seen.wanted))
-    for error in seen.unsafe:
+    """Check that every queue is a fully replicated quorum queue that rejects on overflow."""
+    broker_state = context.broker
+    findings.note(queues=len(broker_state.queues), wanted=len(broker_state.wanted))
+    for error in broker_state.unsafe:
         findings.add(error)
-    for queue in seen.wanted:
-        if queue not in seen.queues:
+    for queue in broker_state.wanted:
+        if queue not in broker_state.queues:
             findings.add(AxisError("doctor.queue-absent", queue=queue))
-    for detail in seen.details:
+    for detail in broker_state.details:
         members, online = detail.get("members") or (), detail.get("online") or ()
-        if detail["name"] not in seen.wanted:
+        if detail["name"] not in broker_state.wanted:
             continue
-        if detail["name"] in seen.leaderless or (members and detail.get("leader") not in online):
+        if detail["name"] in broker_state.leaderless or (members and detail.get("leader") not in online):
             # Seen after a kill on a busy machine: RabbitMQ reports "live" but answers no client.
             findings.add(AxisError("doctor.no-leader", queue=detail["name"]))
         elif len(online) < len(members):
@@ -80,11 +80,11 @@ def queues(context: CheckContext, findings: Findings) -> None:
 
 
 def policies(context: CheckContext, findings: Findings) -> None:
-    """No policy of RabbitMQ makes a queue drop messages."""
-    seen = context.broker
-    findings.note(policies=len(seen.policies))
-    for queue, arguments in seen.wanted.items():
-        for policy in seen.policies_of(queue):
+    """Check that no RabbitMQ policy makes a queue drop messages."""
+    broker_state = context.broker
+    findings.note(policies=len(broker_state.policies))
+    for queue, arguments in broker_state.wanted.items():
+        for policy in broker_state.policies_of(queue):
             rules: dict[str, Any] = policy["definition"]
             refuses = "x-overflow" in arguments or "reject-publish" in str(rules.get("overflow"))
             for setting in (*_LOSES, *(() if refuses else _BOUNDS)):
@@ -101,13 +101,13 @@ def policies(context: CheckContext, findings: Findings) -> None:
 
 
 def consumers(context: CheckContext, findings: Findings) -> None:
-    """The intake queues have consumers and no backlog."""
-    seen, limit = context.broker, context.settings.intake.waiting
+    """Check that the intake queues have consumers and no backlog."""
+    broker_state, limit = context.broker, context.settings.intake.waiting
     for lane in Lane:
         queue = intake_queue(lane)
-        if queue not in seen.queues:
+        if queue not in broker_state.queues:
             continue
-        state = seen.queues[queue]
+        state = broker_state.queues[queue]
         findings.note(
             **{f"{lane.value}_waiting": state.messages, f"{lane.value}_by": state.consumers}
         )
@@ -124,7 +124,7 @@ def consumers(context: CheckContext, findings: Findings) -> None:
 
 
 def parked(context: CheckContext, findings: Findings) -> None:
-    """The parking queues are empty."""
+    """Check that the queues for parked and unroutable notices are empty."""
     for queue, meaning in _MEANINGS.items():
         state = context.broker.queues.get(queue)
         count = state.messages if state else 0

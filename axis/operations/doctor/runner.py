@@ -39,12 +39,12 @@ def examine(
     *,
     now: Callable[[], datetime] = lambda: datetime.now(UTC),
 ) -> list[Answer]:
-    """Run checks and return their results in the order of the table; changes nothing.
+    """Run read-only health checks and return their results in the order of definition.
 
     Args:
-        settings: of the installation.
-        only: names of checks; empty: all. The checks that they need run too, but are not
-            returned.
+        settings: the settings of the installation.
+        only: the names of the checks to run; empty means all. Their prerequisites also run, but
+            those results are not returned.
         now: returns the current time.
 
     Raises:
@@ -60,36 +60,36 @@ def examine(
     until = time.monotonic() + settings.doctor.answer_s
     first_until = time.monotonic() + settings.doctor.answer_s * _FIRST_SHARE
     first = [check for check in ALL if check.name in needed]
-    free = [check for check in wanted if not check.needs and check.name not in needed]
+    independent = [check for check in wanted if not check.needs and check.name not in needed]
     try:
-        runs = {check.name: _Run(check, context) for check in (*first, *free)}
-        answers = {check.name: runs[check.name].answer(first_until) for check in first}
-        away = {name for name, answer in answers.items() if _is_away(answer)}
+        runs = {check.name: _Run(check, context) for check in (*first, *independent)}
+        outcomes = {check.name: runs[check.name].answer(first_until) for check in first}
+        unavailable = {name for name, outcome in outcomes.items() if _is_away(outcome)}
         later = [check for check in wanted if check.needs]
         for check in later:
-            if not away & set(check.needs):
+            if not unavailable & set(check.needs):
                 runs[check.name] = _Run(check, context)
         for check in wanted:
-            if check.name in answers:
+            if check.name in outcomes:
                 continue
-            blocked = sorted(away & set(check.needs))
-            answers[check.name] = (
+            blocked = sorted(unavailable & set(check.needs))
+            outcomes[check.name] = (
                 _skipped(check, blocked[0]) if blocked else runs[check.name].answer(until)
             )
     finally:
         engine.dispose()
-    return [answers[check.name] for check in wanted]
+    return [outcomes[check.name] for check in wanted]
 
 
 @lru_cache(maxsize=1)
 def _reader(url: str, answer_s: float) -> sa.Engine:
-    """Return the same engine in every round: it keeps its compiled statements, not connections."""
+    """Return a cached read-only engine, which keeps compiled statements but no connections."""
     return open_reader(url, answer_s=answer_s)
 
 
 def worst(answers: Sequence[Answer]) -> Verdict:
-    """Return the worst verdict."""
-    return max((answer.verdict for answer in answers), key=ORDER.index, default=Verdict.GOOD)
+    """Return the worst status among the check results."""
+    return max((outcome.verdict for outcome in answers), key=ORDER.index, default=Verdict.GOOD)
 
 
 class _Run:
@@ -118,7 +118,7 @@ class _Run:
         self._done.set()
 
     def answer(self, until: float) -> Answer:
-        """Return the result, or that there was none by ``until`` (monotonic seconds)."""
+        """Wait for the check's result until a monotonic deadline, or report a time-out."""
         if not self._done.wait(max(0.0, until - time.monotonic())):
             waited = time.monotonic() - self._began
             late = _no_answer(self._check, f"none within {waited:.1f} s")
@@ -127,21 +127,24 @@ class _Run:
 
 
 def _answer(check: Check, findings: Findings, took_s: float) -> Answer:
-    verdicts = [verdict_of(trouble) for trouble in findings.troubles]
+    statuses = [verdict_of(problem) for problem in findings.troubles]
     return Answer(
         check=check,
-        verdict=max(verdicts, key=ORDER.index, default=Verdict.GOOD),
+        verdict=max(statuses, key=ORDER.index, default=Verdict.GOOD),
         facts=dict(findings.facts),
         troubles=tuple(findings.troubles),
         took_s=took_s,
     )
 
 
-def _is_away(answer: Answer) -> bool:
-    """Return whether dependent checks cannot run; ``doctor.*`` problems leave a server usable."""
+def _is_away(outcome: Answer) -> bool:
+    """Return whether a check result prevents the dependent checks from running.
+
+    ``doctor.*`` problems leave a server usable, unless the check itself did not finish.
+    """
     return any(
-        not trouble.code.startswith("doctor.") or isinstance(trouble, NoAnswerError)
-        for trouble in answer.troubles
+        not problem.code.startswith("doctor.") or isinstance(problem, NoAnswerError)
+        for problem in outcome.troubles
     )
 
 

@@ -26,10 +26,10 @@ from axis.store.notifications import systems_receiving_by
 from axis.store.pending_packages import unjudged
 from axis.store.systems import queued_systems, systems_named, unconnected_offices
 
-#: Packages from which a system's usual rate is computed, and the fewest that suffice.
+#: The sample size for a system's usual sending rate, and the minimum sample size.
 _PACKAGES: Final = 200
 _HABIT: Final = 20
-#: Offices that are named; the others are only counted.
+#: The maximum number of offices listed by name; the others are only counted.
 _NAMED: Final = 5
 #: The working hours in which silence is measured.
 _BEGINS, _ENDS = time(7, 30), time(17, 0)
@@ -41,7 +41,10 @@ _CHECK_DELAY: Final = timedelta(hours=1)
 
 
 def clock(context: CheckContext, findings: Findings) -> None:
-    """``axis clock`` runs: it retries, expires, reminds, and sends alerts."""
+    """Check that the scheduler process (``axis clock``) is running.
+
+    The scheduler retries and expires deliveries, and sends reminders and alerts.
+    """
     runs = is_held(context.engine, "clock")
     findings.note(runs="yes" if runs else "no")
     if not runs:
@@ -49,25 +52,25 @@ def clock(context: CheckContext, findings: Findings) -> None:
 
 
 def deliveries(context: CheckContext, findings: Findings) -> None:
-    """No delivery is parked, and every receiver is notified in time."""
+    """Check that no delivery is parked and that every receiver is notified in time."""
     now, limits = context.now(), context.settings.doctor
     with transaction(context.engine) as connection:
-        aside = parked(connection)
+        parked_groups = parked(connection)
         held = parked(connection, State.HELD)
         systems = sorted(queued_systems(connection))
-        untold = oldest_untold(connection, systems) if systems else {}
+        unnotified = oldest_untold(connection, systems) if systems else {}
     findings.note(
-        parked=sum(group.deliveries for group in aside),
+        parked=sum(group.deliveries for group in parked_groups),
         held=sum(group.deliveries for group in held),
     )
-    for group in aside:
+    for group in parked_groups:
         hours = int((now - group.oldest).total_seconds() // 3600)
         findings.add(
             AxisError(
                 "doctor.parked-deliveries", count=group.deliveries, reason=group.reason, hours=hours
             )
         )
-    for lane, oldest in untold.items():
+    for lane, oldest in unnotified.items():
         waited = (now - oldest).total_seconds()
         findings.note(**{f"{lane.value}_untold_s": int(waited)})
         if waited > (limits.express_s if lane is Lane.EXPRESS else limits.normal_s):
@@ -75,7 +78,7 @@ def deliveries(context: CheckContext, findings: Findings) -> None:
 
 
 def attachments(context: CheckContext, findings: Findings) -> None:
-    """Executables are quarantined, the virus scanner answers, and PDF files are checked in time."""
+    """Check the quarantine of executables, the virus scanner and the PDF check backlog."""
     settings = context.settings.attachments
     with transaction(context.engine) as connection:
         is_upgraded = find_upgrade_time(connection) is not None
@@ -96,14 +99,14 @@ def attachments(context: CheckContext, findings: Findings) -> None:
 
 
 def packages(context: CheckContext, findings: Findings) -> None:
-    """Every accepted package gets its verdict in time."""
+    """Check that every received package is validated in time."""
     now = context.now()
     with transaction(context.engine) as connection:
-        waiting = unjudged(connection)
-    aside = Counter(package.cause for package in waiting if package.cause)
-    since = [package.notice.received_at for package in waiting if not package.cause]
-    findings.note(unjudged=len(since), set_aside=aside.total())
-    for cause, count in sorted(aside.items()):
+        pending = unjudged(connection)
+    parked_causes = Counter(package.cause for package in pending if package.cause)
+    since = [package.notice.received_at for package in pending if not package.cause]
+    findings.note(unjudged=len(since), set_aside=parked_causes.total())
+    for cause, count in sorted(parked_causes.items()):
         findings.add(AxisError("doctor.packages-set-aside", count=count, cause=cause))
     if since and now - min(since) > _SOON:
         minutes = int((now - min(since)).total_seconds() // 60)
@@ -111,7 +114,7 @@ def packages(context: CheckContext, findings: Findings) -> None:
 
 
 def systems(context: CheckContext, findings: Findings) -> None:
-    """Every system can be reached, accepts its notifications, and sends about as usual."""
+    """Check that every system is reachable, accepts notifications and sends as usual."""
     now, limits = context.now(), context.settings.doctor
     with transaction(context.engine) as connection:
         failed = failing(connection)
@@ -137,13 +140,13 @@ def systems(context: CheckContext, findings: Findings) -> None:
         add("doctor.system-without-account", system_id)
     findings.note(systems=len(sent), silent_offices=sum(system.offices for system in silent))
     days = Workdays.of(context.settings.workdays)
-    for away in silent:
-        hours = worked(away.since, now, days) // timedelta(hours=1)
+    for unreachable in silent:
+        hours = worked(unreachable.since, now, days) // timedelta(hours=1)
         if hours:  # at night, many offices turn off their computers
-            add("doctor.system-unreached", away.system_id, hours=hours, offices=away.offices)
-    for system_id, instants in sent.items():
+            add("doctor.system-unreached", unreachable.system_id, hours=hours, offices=unreachable.offices)
+    for system_id, timestamps in sent.items():
         silence = silent_for(
-            instants,
+            timestamps,
             now,
             factor=limits.quiet_factor,
             least=timedelta(hours=limits.quiet_least_h),
@@ -155,7 +158,7 @@ def systems(context: CheckContext, findings: Findings) -> None:
 
 
 def _without_account(context: CheckContext, systems: Sequence[str]) -> Sequence[str]:
-    """Return the systems of the AMQP API that RabbitMQ has no account for."""
+    """Return the systems that use the AMQP API but have no RabbitMQ account."""
     if not systems:
         return ()
     try:
@@ -163,13 +166,13 @@ def _without_account(context: CheckContext, systems: Sequence[str]) -> Sequence[
     except BusUnavailableError:
         vhosts = None
     if vhosts is None:
-        return ()  # the check of the broker says so
+        return ()  # the RabbitMQ check reports this error
     prefix = context.settings.hub.prefix
     return [name for name in systems if account_of(name, prefix) not in vhosts]
 
 
 def offices(context: CheckContext, findings: Findings) -> None:
-    """Every office has a system that receives its documents."""
+    """Check that every office has a system that receives its documents."""
     with transaction(context.engine) as connection:
         count, first = unconnected_offices(connection, context.now(), limit=_NAMED)
     findings.note(without_system=count)
@@ -187,13 +190,13 @@ def silent_for(
     least: timedelta,
     days: Workdays,
 ) -> tuple[timedelta, timedelta] | None:
-    """Return how long a system has been silent, and its usual silence; None if that is normal.
+    """Return a system's current and usual idle time, or None if the idle time is normal.
 
     Args:
-        sent: times of its packages, newest first.
+        sent: the times of the system's packages, newest first.
         now: the current time.
-        factor: the silence is too long from this multiple of the usual one.
-        least: a shorter silence is always normal.
+        factor: an idle time above this multiple of the usual idle time is too long.
+        least: the minimum idle time to report.
         days: the working days.
     """
     if len(sent) < _HABIT:
@@ -205,7 +208,7 @@ def silent_for(
 
 
 def worked(start: datetime, end: datetime, days: Workdays) -> timedelta:
-    """Return the working time between two times; time after 60 days is not counted."""
+    """Return the working time between two timestamps, counting at most the first 60 days."""
     start, end = start.astimezone(VIETNAM), end.astimezone(VIETNAM)
     total, day = timedelta(0), start.date()
     for _ in range(_DAYS_MOST):

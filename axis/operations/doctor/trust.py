@@ -38,13 +38,16 @@ from axis.trust.material import TrustFolder
 from axis.trust.registry import CertificateState, RegisteredCertificate
 
 _DAY: Final = timedelta(days=1)
-#: The most certificates to report singly; ``axis cert expiring`` lists all.
+#: The maximum number of certificates to report individually; ``axis cert expiring`` lists all.
 _MOST: Final = 50
 _PATHS_SHARE: Final = 0.3  #: the share of the doctor's time in which paths are validated
 
 
 def certificates(context: CheckContext, findings: Findings) -> None:
-    """No certificate of an office, authority, gateway or seal expires soon without a successor."""
+    """Check that no certificate expires soon without a successor.
+
+    This covers the certificates of offices, authorities, the gateway and the seal.
+    """
     now, days = context.now(), sorted(context.settings.doctor.certificate_days)
     horizon = now + max(days, default=0) * _DAY
     with transaction(context.engine) as connection:
@@ -78,7 +81,7 @@ def certificates(context: CheckContext, findings: Findings) -> None:
 
 
 def tokens(context: CheckContext, findings: Findings) -> None:
-    """No system's last token expires soon; those that somebody revoked are meant to end."""
+    """Check that no system's last token expires soon; revoked tokens are ignored."""
     now, days = context.now(), sorted(context.settings.doctor.certificate_days)
     horizon = max(days, default=0) * _DAY
     last: dict[str, tuple[datetime, str]] = {}
@@ -107,7 +110,10 @@ def tokens(context: CheckContext, findings: Findings) -> None:
 
 
 def _stage(days: list[int], left: int) -> int:
-    """Return the last of the days before an end that has passed; each is told once."""
+    """Return the latest expiry warning threshold, in days, that has been reached.
+
+    Each threshold is reported once.
+    """
     return min((limit for limit in days if left <= limit), default=max(days))
 
 
@@ -143,7 +149,7 @@ def _named(certificate: x509.Certificate) -> str:
 
 @lru_cache(maxsize=1)
 def _open_source(engine: sa.Engine, folders: tuple[Path, Path, Path]) -> TrustSource:
-    """Return the same source in every round of the alerts, so that valid paths stay cached."""
+    """Return a cached trust source, so that valid paths stay cached between check runs."""
     return TrustSource(engine, TrustFolder(*folders))
 
 
@@ -154,7 +160,7 @@ def _source(context: CheckContext) -> TrustSource:
 
 
 def check_trust_files(context: CheckContext, findings: Findings) -> None:
-    """Every file in the trust folders can be used."""
+    """Check that every file in the trust folders can be used."""
     loaded = _source(context).folder.load()
     findings.note(
         anchors=len(loaded.material.anchors), intermediates=len(loaded.material.intermediates)
@@ -164,10 +170,10 @@ def check_trust_files(context: CheckContext, findings: Findings) -> None:
 
 
 def check_paths(context: CheckContext, findings: Findings) -> None:
-    """Every certificate that signs for an office has a valid path, including revocation.
+    """Check that every office signing certificate has a valid, unrevoked path.
 
-    Certificates with the same issuer and cause are one finding. If the time does not suffice for
-    all, each issuer is still covered, because the issuers take turns.
+    Certificates with the same issuer and cause are reported as one finding. The issuers are checked
+    in round-robin order, so each is covered even if time runs out.
     """
     now = context.now()
     deadline = time.monotonic() + context.settings.doctor.answer_s * _PATHS_SHARE
@@ -206,7 +212,7 @@ def check_paths(context: CheckContext, findings: Findings) -> None:
 
 
 def lists(context: CheckContext, findings: Findings) -> None:
-    """There is a current revocation list, or OCSP answers, for every authority in use."""
+    """Check that every authority in use has a current CRL or current OCSP responses."""
     now = context.now()
     soon = now + timedelta(hours=context.settings.doctor.list_hours)
     material = _source(context).current(skip_unreadable=True)
@@ -215,11 +221,11 @@ def lists(context: CheckContext, findings: Findings) -> None:
         if crl.next_update_utc is not None:
             issuer = issuer_of(crl)
             newest[issuer] = max(newest.get(issuer, crl.next_update_utc), crl.next_update_utc)
-    answered = {
-        answer.single.serial_number
-        for answer in material.answers
-        if answer.single.certificate_status is not OCSPCertStatus.UNKNOWN
-        and (answer.single.next_update_utc or now) >= now
+    covered = {
+        response.single.serial_number
+        for response in material.answers
+        if response.single.certificate_status is not OCSPCertStatus.UNKNOWN
+        and (response.single.next_update_utc or now) >= now
     }
     with transaction(context.engine) as connection:
         known = [
@@ -228,22 +234,22 @@ def lists(context: CheckContext, findings: Findings) -> None:
             if _counts(certificate, now)
         ]
         stored = list_answered(connection, at=now)
-    asked: dict[str, set[int]] = defaultdict(set)
+    serials_by_issuer: dict[str, set[int]] = defaultdict(set)
     for registered in known:
         serial = int(registered.serial, 16)
         # Responders are not asked about expired certificates, which another check reports.
         if registered.sha256 in stored or registered.not_after < now:
-            answered.add(serial)
-        asked[registered.issuer].add(serial)
-    answers = len(material.answers) + len(stored)
-    findings.note(lists=len(material.crls), answers=answers, issuers=len(asked))
-    for issuer, serials in asked.items():
-        if serials <= answered:
+            covered.add(serial)
+        serials_by_issuer[registered.issuer].add(serial)
+    response_count = len(material.answers) + len(stored)
+    findings.note(lists=len(material.crls), answers=response_count, issuers=len(serials_by_issuer))
+    for issuer, serials in serials_by_issuer.items():
+        if serials <= covered:
             continue  # OCSP covers each of its certificates
         if issuer not in newest:
             findings.add(AxisError("doctor.list-absent", issuer=issuer))
     for issuer, until in newest.items():
-        if until > soon or (issuer in asked and asked[issuer] <= answered):
+        if until > soon or (issuer in serials_by_issuer and serials_by_issuer[issuer] <= covered):
             continue
         code = "doctor.list-ended" if until < now else "doctor.list-stale"
         shown = until.isoformat(timespec="minutes")
@@ -251,7 +257,7 @@ def lists(context: CheckContext, findings: Findings) -> None:
 
 
 def notary(context: CheckContext, findings: Findings) -> None:
-    """The notary runs, and signs new ledger entries in time."""
+    """Check that the notary is running and signs new ledger entries in time."""
     with transaction(context.engine) as connection:
         behind = unsigned(connection)
     findings.note(
@@ -269,7 +275,7 @@ def notary(context: CheckContext, findings: Findings) -> None:
 
 
 def witnesses(context: CheckContext, findings: Findings) -> None:
-    """Witnesses cosign the ledger in time, and there is no evidence of a split view."""
+    """Check that witnesses cosign the ledger in time and that no split view was detected."""
     settings = context.settings.notary
     for path in sorted(_evidence(Path(context.settings.home))):
         findings.add(AxisError("doctor.split-view", path=str(path)))
@@ -294,6 +300,6 @@ def witnesses(context: CheckContext, findings: Findings) -> None:
 
 
 def _evidence(home: Path) -> list[Path]:
-    """Return the files of evidence that a monitor wrote, in ``home`` or a folder in it."""
+    """Return the evidence files that a ledger monitor wrote in ``home`` or a subfolder."""
     names = ("*.split.json", "*.rolled-back")
     return [path for name in names for below in ("", "*/") for path in home.glob(below + name)]

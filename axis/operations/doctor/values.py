@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Verdict(StrEnum):
-    """The result of a check: its worst finding."""
+    """The status of a health check, determined by its worst finding."""
 
     GOOD = "good"
     REMARK = "remark"  #: no action is needed
@@ -34,12 +34,15 @@ ORDER = (Verdict.GOOD, Verdict.REMARK, Verdict.UNKNOWN, Verdict.WARNING, Verdict
 
 
 def verdict_of(error: AxisError) -> Verdict:
-    """Return how bad a problem is; errors that are no results of checks count as ``WRONG``."""
+    """Return the severity of a problem; errors without a severity count as ``WRONG``."""
     return Verdict(catalogue()[error.code].verdict or Verdict.WRONG)
 
 
 def subject_of(error: AxisError) -> str:
-    """Return the affected thing; problems with the same code and subject are one alarm."""
+    """Return the object that a problem affects.
+
+    Problems with the same code and subject form one alarm.
+    """
     return str(error.facts.get(catalogue()[error.code].about or "") or "axis")
 
 
@@ -51,16 +54,16 @@ class Findings:
     troubles: list[AxisError] = field(default_factory=list)
 
     def note(self, **facts: Fact) -> None:
-        """Add facts."""
+        """Record facts that the health check observed."""
         self.facts.update(facts)
 
-    def add(self, trouble: AxisError) -> None:
-        """Add a problem."""
-        self.troubles.append(trouble)
+    def add(self, problem: AxisError) -> None:
+        """Record a problem that the health check found."""
+        self.troubles.append(problem)
 
 
 class CheckContext:
-    """Read-only access of the checks to an installation."""
+    """Read-only access to an installation for the health checks."""
 
     def __init__(self, settings: Settings, engine: sa.Engine, now: Callable[[], datetime]) -> None:
         self.settings = settings
@@ -73,7 +76,7 @@ class CheckContext:
         """The state of RabbitMQ and of the axis's queues, read once.
 
         Raises:
-            BusUnavailableError: it cannot be reached.
+            BusUnavailableError: RabbitMQ cannot be reached.
         """
         with self._lock:
             return self._broker
@@ -85,26 +88,26 @@ class CheckContext:
         return look(self.settings, self.engine, self.now)
 
     def seen(self, broker: Broker) -> None:
-        """Use this state of RabbitMQ instead of reading it."""
+        """Use the given RabbitMQ state instead of reading it from the server."""
         vars(self)["_broker"] = broker
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Check:
-    """A check of the table."""
+    """The definition of a health check."""
 
     name: str
     look: Callable[[CheckContext, Findings], None]
-    en: str  #: what is checked
+    en: str  #: the description of the check
     vi: str
-    why_en: str  #: why it matters
+    why_en: str  #: the reason why the check matters
     why_vi: str
     needs: tuple[str, ...] = ()  #: checks that must pass before this one can run
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answer:
-    """The result of a check."""
+    """The outcome of one health check, with its status, facts and problems."""
 
     check: Check
     verdict: Verdict

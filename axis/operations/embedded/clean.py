@@ -1,4 +1,4 @@
-"""Stops all private servers below a folder: ``python -m axis.operations.embedded.clean var``."""
+"""Stop all private servers below a folder: ``python -m axis.operations.embedded.clean var``."""
 
 from __future__ import annotations
 

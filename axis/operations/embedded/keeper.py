@@ -1,10 +1,10 @@
 """A supervisor process that runs a private server as long as some process holds its lease.
 
-It is started by path, uses only the standard library, and detaches at once from the process that
-started it. Its standard input is the reading end of a FIFO (the lease); every process that uses the
-server holds the writing end open. Bytes on the FIFO are orders. End of file means that the last
-holder has ended, even by SIGKILL. The keeper exits only when none of the processes it started is
-left.
+This process, the keeper, is started by path, uses only the standard library, and detaches at once
+from the process that started it. Its standard input is the reading end of a FIFO (the lease). Every
+process that uses the server holds the writing end open. Bytes on the FIFO are commands. End of file
+means that the last holder has exited, even by SIGKILL. The keeper exits only when none of the
+processes it started is left.
 
 The keeper inherits the descriptor of a locked file and holds it until it exits: the lock is free
 exactly when there is no keeper, and so no server, in the folder.
@@ -44,9 +44,9 @@ def main() -> int:
     try:
         for program in spec["programs"]:
             programs.append(_start(program))  # noqa: PERF401 - those already started must be known
-        order = _wait_for_end(programs, wake)
-        abandoned = order == b""
-        if order == ORDER_STOP or (abandoned and not spec["disposable"]):
+        command = _wait_for_end(programs, wake)
+        abandoned = command == b""
+        if command == ORDER_STOP or (abandoned and not spec["disposable"]):
             _ask_to_end(programs[-1], int(spec["stop_signal"]), float(spec["grace_s"]))
     finally:
         _end_all(programs)
@@ -74,7 +74,10 @@ def _start(program: dict[str, Any]) -> subprocess.Popen[bytes]:
 
 
 def _wait_for_end(programs: list[subprocess.Popen[bytes]], wake: int) -> bytes | None:
-    """Wait and return an order: empty if the last holder ended, None if the server ended."""
+    """Wait for a command byte on the lease and return it.
+
+    The result is empty if the last lease holder has exited, and None if the server has exited.
+    """
     while programs[-1].poll() is None:
         ready, _, _ = select.select([_LEASE, wake], [], [])
         if wake in ready and signal.SIGTERM in os.read(wake, 512):
@@ -119,19 +122,19 @@ def _end_all(programs: list[subprocess.Popen[bytes]]) -> None:
 
 
 def _processes() -> dict[int, tuple[int, bool]]:
-    """Return pid → (parent, is zombie) of all processes; empty where there is no /proc."""
+    """Map the PID of every process to (parent PID, is zombie); empty without /proc."""
     processes: dict[int, tuple[int, bool]] = {}
     for stat in Path("/proc").glob("[0-9]*/stat"):
         try:
             state, parent = stat.read_text(errors="replace").rpartition(")")[2].split()[:2]
         except (OSError, ValueError):
-            continue  # it has just ended
+            continue  # the process has just exited
         processes[int(stat.parent.name)] = (int(parent), state == "Z")
     return processes
 
 
 def _descendants() -> dict[int, bool]:
-    """Return pid → is zombie of all descendants of this process."""
+    """Map the PID of every descendant of this process to whether it is a zombie."""
     processes = _processes()
     descendants: dict[int, bool] = {}
     for pid, (parent, is_zombie) in processes.items():
@@ -161,7 +164,7 @@ def _kill(pid: int) -> None:
 
 
 def _adopt_orphans() -> None:
-    """On Linux, adopt descendants whose parent ends, so that none escapes."""
+    """Become the subreaper on Linux, so that no orphaned descendant escapes."""
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 

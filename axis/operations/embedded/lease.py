@@ -1,4 +1,4 @@
-"""The client side of a keeper: start it, join an existing one, send orders, release it."""
+"""Start, join, control and release the supervisor (keeper) of a private server."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ _LOCK = "keeper.lock"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Program:
-    """A process that the keeper runs."""
+    """The specification of a process that the supervisor runs."""
 
     argv: Sequence[str]
     env: Mapping[str, str]  #: the whole environment; nothing is inherited
     folder: str  #: working directory
     output: str  #: file to which standard output and error are appended
-    user: int | None = None  #: account to run as; None: that of this process
+    user: int | None = None  #: account to run as; None means the current account
     group: int | None = None
 
 
 class Lease:
-    """A share in a private server; the server runs until the last holder calls :meth:`leave`."""
+    """A lease on a private server, which runs until the last holder calls :meth:`leave`."""
 
     def __init__(self, folder: Path, descriptor: int) -> None:
         self._folder = folder
@@ -52,7 +52,7 @@ class Lease:
         disposable: bool = False,
         remove: Sequence[str] = (),
     ) -> Lease:
-        """Start a keeper for ``programs``; the last one is the server, the others support it.
+        """Start a supervisor process for ``programs``, the last of which is the server.
 
         Args:
             folder: an existing folder; at most one keeper runs in it.
@@ -60,8 +60,8 @@ class Lease:
             server: name of the server in error messages.
             stop_signal: signal for an orderly shutdown.
             grace_s: seconds that an orderly shutdown may take before the server is killed.
-            disposable: kill the server at once if the last holder ends without an order.
-            remove: folders that the keeper deletes if the last holder ends without an order.
+            disposable: kill the server at once if the last holder exits without a command.
+            remove: folders that the keeper deletes if the last holder exits without a command.
 
         Raises:
             AxisError: ``sandbox.in-use``: another keeper runs in the folder.
@@ -82,12 +82,12 @@ class Lease:
             "disposable": disposable,
             "remove": list(remove),
         }
-        kept = folder / "keeper.json"
-        kept.write_text(json.dumps(spec), encoding="utf-8")
+        spec_file = folder / "keeper.json"
+        spec_file.write_text(json.dumps(spec), encoding="utf-8")
         try:
             with (folder / "keeper.log").open("ab") as output:
                 subprocess.run(
-                    [sys.executable, "-I", "-S", keeper.__file__, str(kept)],
+                    [sys.executable, "-I", "-S", keeper.__file__, str(spec_file)],
                     stdin=reading,
                     stdout=output,
                     stderr=output,
@@ -114,7 +114,7 @@ class Lease:
             return None
 
     def is_kept(self) -> bool:
-        """Return whether the keeper, and so the server, still runs."""
+        """Return whether the supervisor, and therefore the server, is still running."""
         return is_kept(self._folder)
 
     def stop(self) -> None:
@@ -131,16 +131,16 @@ class Lease:
             os.close(self._descriptor)
             self._descriptor = None
 
-    def _order(self, order: bytes) -> None:
+    def _order(self, command: bytes) -> None:
         if self._descriptor is not None:
             with contextlib.suppress(BrokenPipeError):
-                os.write(self._descriptor, order)
+                os.write(self._descriptor, command)
         self.leave()
         wait_until_gone(self._folder)
 
 
 def is_kept(folder: Path) -> bool:
-    """Return whether a keeper runs in ``folder``."""
+    """Return whether a supervisor process is running in ``folder``."""
     if not (folder / _LOCK).exists():
         return False
     lock = _lock(folder)
@@ -151,10 +151,10 @@ def is_kept(folder: Path) -> bool:
 
 
 def wait_until_gone(folder: Path, timeout_s: float = 90.0) -> None:
-    """Wait until no keeper runs in ``folder``.
+    """Wait until no supervisor process is running in ``folder``.
 
     Raises:
-        TimeoutError: it still runs.
+        TimeoutError: the supervisor is still running after the time-out.
     """
     deadline = time.monotonic() + timeout_s
     while is_kept(folder):
@@ -164,7 +164,7 @@ def wait_until_gone(folder: Path, timeout_s: float = 90.0) -> None:
 
 
 def _lock(folder: Path, patience_s: float = 0.0) -> int | None:
-    """Lock the folder for a keeper; return the descriptor, or None if a keeper runs there."""
+    """Lock the folder for a supervisor and return the descriptor, or None if it is in use."""
     descriptor = os.open(folder / _LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     deadline = time.monotonic() + patience_s
     while True:

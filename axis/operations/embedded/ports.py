@@ -1,4 +1,4 @@
-"""Finds free ports on loopback."""
+"""Find free TCP ports on the loopback interface."""
 
 from __future__ import annotations
 

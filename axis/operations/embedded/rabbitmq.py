@@ -1,9 +1,9 @@
 """A private RabbitMQ server.
 
-It is started with the server's own script, not with the wrapper that Debian puts on the PATH: run
-as root, that one switches to another account and drops the environment. Nothing in
+It is started with the server's own script, not with the wrapper that Debian puts on the PATH. When
+run as root, that wrapper switches to another account and drops the environment. Nothing in
 ``/etc/rabbitmq`` is read. The management plugin creates a virtual host in milliseconds, while each
-call of ``rabbitmqctl`` starts an Erlang VM; but the plugin takes 5 s to stop, so it is off by
+call of ``rabbitmqctl`` starts an Erlang VM. However, the plugin takes 5 s to stop, so it is off by
 default.
 """
 
@@ -95,7 +95,7 @@ class TlsFiles:
 
 
 def find_rabbitmq() -> Path:
-    """Return the folder of the server's own scripts.
+    """Return the folder that contains the RabbitMQ server scripts.
 
     Raises:
         NoRabbitMQError: RabbitMQ is neither in the usual folders nor on the PATH.
@@ -155,14 +155,14 @@ class PrivateRabbitMQ(PrivateServer):
 
     @property
     def log(self) -> Path:
-        """The node's log."""
+        """The path of the RabbitMQ node's log file."""
         return self.folder / "log" / f"{_NODE}.log"
 
     def add_vhost(self, name: str) -> str:
         """Create an empty virtual host for this server's user and return its AMQP URL.
 
         Raises:
-            ServerCommandError: the server refused it.
+            ServerCommandError: the server rejected the command.
             AxisError: ``sandbox.stopped``: the server does not run.
         """
         if self._state["management"]:
@@ -178,7 +178,7 @@ class PrivateRabbitMQ(PrivateServer):
         """Delete a virtual host with everything in it.
 
         Raises:
-            ServerCommandError: the server refused it.
+            ServerCommandError: the server rejected the command.
             AxisError: ``sandbox.stopped``: the server does not run.
         """
         if self._state["management"]:
@@ -194,7 +194,7 @@ class PrivateRabbitMQ(PrivateServer):
             AxisError: ``sandbox.stopped``: the server does not run.
         """
         self._demand_running()
-        done = subprocess.run(
+        result = subprocess.run(
             [find_rabbitmq() / "rabbitmqctl", *args],
             env=self._environment(),
             cwd=self.folder,
@@ -203,10 +203,10 @@ class PrivateRabbitMQ(PrivateServer):
             text=True,
             check=False,
         )
-        if done.returncode:
-            reason = (done.stderr or done.stdout).strip()
+        if result.returncode:
+            reason = (result.stderr or result.stdout).strip()
             raise ServerCommandError(server=self.name, command=args[0], reason=reason)
-        return done.stdout
+        return result.stdout
 
     def _launch(self) -> Lease:
         scripts = find_rabbitmq()
@@ -215,7 +215,7 @@ class PrivateRabbitMQ(PrivateServer):
         for folder in (home, self.folder / "log", self.folder / "data", self.folder / "conf.d"):
             folder.mkdir(exist_ok=True)
         _follow_move(self.folder / "data")
-        # Left to Erlang, a node on a busy machine may find its own new file too short.
+        # If Erlang creates the cookie, a node on a busy machine may read it while it is too short.
         cookie = home / ".erlang.cookie"
         if not cookie.exists():
             cookie.touch(mode=0o600)
@@ -302,13 +302,13 @@ class PrivateRabbitMQ(PrivateServer):
                 None if body is None else json.dumps(body),
                 {"Authorization": f"Basic {secret}", "Content-Type": "application/json"},
             )
-            answer = connection.getresponse()
-            text = answer.read().decode(errors="replace")
+            response = connection.getresponse()
+            text = response.read().decode(errors="replace")
         finally:
             connection.close()
-        if answer.status >= 400:
+        if response.status >= 400:
             raise ServerCommandError(
-                server=self.name, command=f"{method} {path}", reason=f"{answer.status} {text}"
+                server=self.name, command=f"{method} {path}", reason=f"{response.status} {text}"
             )
 
     def _environment(self) -> dict[str, str]:
@@ -339,15 +339,15 @@ class PrivateRabbitMQ(PrivateServer):
 
 
 def _follow_move(data: Path) -> None:
-    """Correct the absolute paths that quorum queues keep, in case their folder was moved or copied.
+    """Update the absolute paths stored by quorum queues after their folder was moved.
 
-    RabbitMQ would look for their contents at the former place, and no queue would work.
+    After a move or copy, RabbitMQ would otherwise use the old location, and no queue would work.
     """
     for file in data.glob("*/*/*/*/config"):
         text, place = file.read_text(encoding="utf-8"), str(file.parent.parent)
         if f'"{place}"' in text:
             continue
-        # As a list of characters a path needs no quoting, whatever letters it has.
+        # A path written as a list of character codes needs no quoting.
         letters = ",".join(str(ord(letter)) for letter in place)
         file.write_text(_DATA_DIR.sub(rf"\g<name>[{letters}]", text), encoding="utf-8")
 
@@ -356,7 +356,7 @@ def find_epmd(path: str) -> str:
     """Return the path of ``epmd``, Erlang's port mapper.
 
     Raises:
-        NoRabbitMQError: it is not installed.
+        NoRabbitMQError: ``epmd`` is not installed.
     """
     program = shutil.which("epmd", path=path)
     if program:

@@ -18,15 +18,15 @@ _ATTEMPTS = 3
 
 
 class PrivateServer(ABC):
-    """A server on loopback with its own folder; it ends with the last process that holds it.
+    """A loopback server with its own folder that stops when its last lease is released.
 
     As a context manager it starts on entry and stops on exit. The data stay in the folder and are
     used again at the next start; ports may differ between starts.
 
     Args:
         folder: created if missing; at most one server runs in it.
-        disposable: the data are not needed after the last holder has ended: the server is then
-            killed (SIGKILL) and the folder deleted.
+        disposable: the data is not needed after the last lease holder has exited. The server is
+            then killed (SIGKILL) and the folder is deleted.
     """
 
     name: ClassVar[str]
@@ -66,25 +66,26 @@ class PrivateServer(ABC):
 
     @abstractmethod
     def _launch(self) -> Lease:
-        """Choose ports (in ``self._state``), write the configuration and start a keeper."""
+        """Choose ports (in ``self._state``), write the configuration and start a supervisor."""
 
     @abstractmethod
     def _is_ready(self) -> bool:
-        """Return whether the server answers requests."""
+        """Return whether the server responds to requests."""
 
     @property
     def is_running(self) -> bool:
-        """Return whether this process holds the server and it runs."""
+        """Return whether this process holds a lease and the server is running."""
         return self._lease is not None and self._lease.is_kept()
 
     def start(self) -> None:
-        """Start the server and wait until it answers.
+        """Start the server and wait until it is ready.
 
         Raises:
             NoRabbitMQError: RabbitMQ is not installed.
             NoPostgreSQLError: PostgreSQL is not installed.
             AxisError: ``sandbox.in-use``: another process runs a server in the folder.
-            AxisError: ``sandbox.not-started``: it ended during its start, or was not ready in time.
+            AxisError: ``sandbox.not-started``: the server exited during start-up, or was not ready
+                in time.
         """
         self.folder.mkdir(parents=True, exist_ok=True)
         self._state = self._read_state()
@@ -120,13 +121,13 @@ class PrivateServer(ABC):
         return True
 
     def stop(self) -> None:
-        """Shut the server down in an orderly way and wait until it has ended; the data stay."""
+        """Shut the server down gracefully and wait until it has exited, keeping its data."""
         lease, self._lease = self._lease, None
         if lease is not None:
             lease.stop()
 
     def kill(self) -> None:
-        """Kill all processes of the server (SIGKILL), as in a power failure; the data stay."""
+        """Kill all server processes (SIGKILL), as in a power failure, keeping the data."""
         lease, self._lease = self._lease, None
         if lease is not None:
             lease.kill()
@@ -167,7 +168,7 @@ class PrivateServer(ABC):
         return [self.folder / "output.log", *({self.log} - {self.folder / "output.log"})]
 
     def _wait_until_ready(self) -> str | None:
-        """Wait for the server; return None when it is ready, else the reason why it is not."""
+        """Wait for the server and return None when it is ready, or the reason for failure."""
         deadline = time.monotonic() + self.start_timeout_s
         while time.monotonic() < deadline:
             if not self.is_running:

@@ -1,4 +1,4 @@
-"""The body store: keeps the exact bytes of packages and attachments under their SHA-256."""
+"""The body store, which keeps the bytes of packages and attachments under their SHA-256."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Stores bodies on a local disk, in files named by their SHA-256: ``ab/cd/abcd…``.
+"""Store bodies on a local disk, in files named by their SHA-256 (``ab/cd/abcd…``).
 
 A body is durable when :meth:`DiskWriter.commit` has returned: the file and its folder are synced.
 A crash before that leaves at most a file in ``incoming/``, which nothing refers to.
@@ -34,7 +34,7 @@ _FOLDER_DIGITS: Final = 2  #: hex digits of the digest in each folder name
 
 
 class DiskWriter:
-    """Writes one body to a temporary file, which is renamed to its digest on commit."""
+    """A writer that stores a body in a temporary file and renames it on commit."""
 
     def __init__(self, store: DiskBodies, file: IO[bytes]) -> None:
         self._store = store
@@ -56,33 +56,33 @@ class DiskWriter:
         if not self._committed:
             Path(self._file.name).unlink(missing_ok=True)
 
-    def write(self, piece: bytes) -> None:
-        """Add bytes.
+    def write(self, chunk: bytes) -> None:
+        """Append bytes to the body.
 
         Raises:
-            BodyStoreFullError: the disk does not take them.
+            BodyStoreFullError: the bytes cannot be written to the disk.
         """
         self._store.room.demand()
         with _disk_errors():
-            self._file.write(piece)
-        self._hash.update(piece)
-        self.size_bytes += len(piece)
+            self._file.write(chunk)
+        self._hash.update(chunk)
+        self.size_bytes += len(chunk)
 
-    def hash_only(self, piece: bytes) -> None:
-        """Take bytes into the digest and the size without keeping them; never commit after this."""
-        self._hash.update(piece)
-        self.size_bytes += len(piece)
+    def hash_only(self, chunk: bytes) -> None:
+        """Add bytes to the digest and size without storing them; do not commit afterwards."""
+        self._hash.update(chunk)
+        self.size_bytes += len(chunk)
 
     @property
     def digest(self) -> bytes:
-        """SHA-256 of all bytes so far."""
+        """The SHA-256 of all bytes written so far."""
         return self._hash.digest()
 
     def commit(self) -> StoredBody:
-        """Make the body durable under its digest; the same bytes again are one file.
+        """Store the body durably under its digest; identical content is stored only once.
 
         Raises:
-            BodyStoreFullError: the disk does not take them; nothing was promised.
+            BodyStoreFullError: the bytes cannot be written to the disk; the body is not durable.
         """
         digest = self._hash.digest()
         with _disk_errors():
@@ -96,13 +96,13 @@ class DiskWriter:
 
 
 class DiskBodies:
-    """A content-addressed store below one folder."""
+    """A content-addressed body store in a local folder."""
 
     def __init__(self, root: Path, *, least_free: int = 0, create: bool = True) -> None:
-        """Open the store. Without ``create``, an empty folder is a disk that is not mounted."""
+        """Open the store; without ``create``, treat an empty folder as an unmounted disk."""
         self.root = root
         self.room = Room(root, least_free)
-        self._folders: set[str] = set()  #: that are known to be durable
+        self._folders: set[str] = set()  #: folders that are known to be durable
         if create or self._has_bodies():
             with _disk_errors():
                 (root / INCOMING).mkdir(parents=True, exist_ok=True)
@@ -110,14 +110,14 @@ class DiskBodies:
 
     @property
     def uploads(self) -> DiskUploads:
-        """Unfinished uploads, on the same disk."""
+        """The store for unfinished uploads, on the same disk."""
         return DiskUploads(self)
 
     def look(self) -> None:
-        """Check that files can be created and deleted; nothing is left behind.
+        """Check that files can be created and deleted in the store, leaving nothing behind.
 
         Raises:
-            BodyStoreFullError: they cannot.
+            BodyStoreFullError: files cannot be created or deleted.
         """
         with self.writer() as writer:
             writer.write(b"ready?")  # never committed, so the writer deletes it
@@ -135,7 +135,7 @@ class DiskBodies:
         return DiskWriter(self, file)
 
     def put(self, body: bytes) -> StoredBody:
-        """Store a body that is in memory already; durable on return.
+        """Store an in-memory body durably.
 
         Raises:
             BodyStoreFullError: the disk is full, read-only or failing.
@@ -143,7 +143,7 @@ class DiskBodies:
         # The steps of a writer in as few system calls as possible: this runs for every package.
         self.room.demand()
         digest = hashlib.sha256(body).digest()
-        # Paths are plain text, because path objects take a fifth of its processor time.
+        # Paths are plain strings, because path objects would take a fifth of the processor time.
         file = f"{self.root}/{INCOMING}/{secrets.token_hex(16)}"
         with self._writing():
             descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
@@ -167,8 +167,8 @@ class DiskBodies:
         """Return a body, checked against its digest.
 
         Raises:
-            BodyMissingError: it is not in the store.
-            BodyCorruptError: the bytes are not those that were stored.
+            BodyMissingError: the body is not in the store.
+            BodyCorruptError: the bytes do not match the digest.
         """
         with self._opened(digest) as file:
             body = _read(file)
@@ -178,7 +178,7 @@ class DiskBodies:
         return body
 
     def read_each(self, digests: Sequence[bytes]) -> list[bytes | AxisError]:
-        """Return each body, or the error that prevented reading it."""
+        """Read several bodies and return the bytes or the read error of each."""
         results: list[bytes | AxisError] = []
         for digest in digests:
             try:
@@ -188,22 +188,22 @@ class DiskBodies:
         return results
 
     def stream(self, digest: bytes, *, start: int = 0) -> Iterator[bytes]:
-        """Yield a body in pieces of at most 256 KiB, from byte ``start`` on.
+        """Yield a body in chunks of at most 256 KiB, starting at byte ``start``.
 
-        With ``start=0`` the digest is checked after the last piece, so callers must discard the
-        pieces if the iteration ends with an error. With another start nothing is checked, and the
+        With ``start=0`` the digest is checked after the last chunk, so callers must discard the
+        chunks if the iteration ends with an error. With another start nothing is checked, and the
         receiver must compare the digest of the assembled bytes.
 
         Raises:
-            BodyMissingError: it is not in the store.
-            BodyCorruptError: the bytes are not those that were stored.
+            BodyMissingError: the body is not in the store.
+            BodyCorruptError: the bytes do not match the digest.
         """
         hasher = hashlib.sha256()
         with self._opened(digest) as file:
             file.seek(start)
-            while piece := _read(file, PIECE):
-                hasher.update(piece)
-                yield piece
+            while chunk := _read(file, PIECE):
+                hasher.update(chunk)
+                yield chunk
         if start == 0 and hasher.digest() != digest:
             raise BodyCorruptError(digest=digest.hex(), got=hasher.hexdigest())
 
@@ -211,13 +211,13 @@ class DiskBodies:
         """Verify the digest of a body, in constant memory; return its size in bytes.
 
         Raises:
-            BodyMissingError: it is not in the store.
-            BodyCorruptError: the bytes are not those that were stored.
+            BodyMissingError: the body is not in the store.
+            BodyCorruptError: the bytes do not match the digest.
         """
-        return sum(len(piece) for piece in self.stream(digest))
+        return sum(len(chunk) for chunk in self.stream(digest))
 
     def has(self, digest: bytes) -> bool:
-        """Tell whether a body is in the store; its bytes are not checked.
+        """Return whether a body is in the store, without verifying its content.
 
         Raises:
             BodyStoreFullError: the folder of the store is missing.
@@ -229,10 +229,10 @@ class DiskBodies:
             return False
 
     def size_of(self, digest: bytes) -> int:
-        """Return how many bytes a body has on the disk.
+        """Return the size of a stored body in bytes.
 
         Raises:
-            BodyMissingError: it is not in the store.
+            BodyMissingError: the body is not in the store.
         """
         return self._stat(digest).st_size
 
@@ -240,12 +240,12 @@ class DiskBodies:
         """Return when a body was last stored, in POSIX seconds.
 
         Raises:
-            BodyMissingError: it is not in the store.
+            BodyMissingError: the body is not in the store.
         """
         return self._stat(digest).st_mtime
 
     def remove(self, digest: bytes) -> None:
-        """Delete a body. Idempotent.
+        """Delete a body if it exists.
 
         Raises:
             BodyStoreFullError: the disk reports an error.
@@ -255,10 +255,10 @@ class DiskBodies:
 
     @contextmanager
     def as_file(self, digest: bytes) -> Iterator[Path]:
-        """Yield the file of a body.
+        """Yield the path of the file that contains a body.
 
         Raises:
-            BodyMissingError: it is not in the store.
+            BodyMissingError: the body is not in the store.
         """
         path = self.path_of(digest)
         if not path.exists():
@@ -266,31 +266,31 @@ class DiskBodies:
         yield path
 
     def adopt(self, file: str | Path, digest: bytes) -> None:
-        """Rename a synced file on this disk to its digest; durable on return."""
+        """Durably move a synced file on the same disk into the store under its digest."""
         root, name = str(self.root), digest.hex()
-        above = f"{root}/{name[:2]}"
-        folder = f"{above}/{name[2:4]}"
+        parent = f"{root}/{name[:2]}"
+        folder = f"{parent}/{name[2:4]}"
         with _disk_errors():
             is_new = folder not in self._folders
             try:
-                if above not in self._folders:
+                if parent not in self._folders:
                     self.check_mounted()
-                    _make_folder(above)
+                    _make_folder(parent)
                 if is_new:
                     _make_folder(folder)
                 os.replace(file, f"{folder}/{name}")  # noqa: PTH105  see put()
             except FileNotFoundError:
-                self._folders.clear()  # it may be another disk now, such as a restored one
+                self._folders.clear()  # the disk may have been replaced, as after a restore
                 raise
             # Only after this sync does the new name survive a crash. The innermost folder comes
             # first: syncing it also writes its creation, which leaves little for the others.
             _sync_folder(folder)
             if is_new:
                 # Another process may have created the folder and not synced it yet.
-                _sync_folder(above)
-                if above not in self._folders:
+                _sync_folder(parent)
+                if parent not in self._folders:
                     _sync_folder(root)
-                    self._folders.add(above)
+                    self._folders.add(parent)
                 self._folders.add(folder)
 
     def _stat(self, digest: bytes) -> os.stat_result:
@@ -311,7 +311,7 @@ class DiskBodies:
             yield file
 
     def _missing(self, digest: bytes) -> AxisError:
-        """Return the error for a missing file: one body is lost, or the whole store is missing.
+        """Return the error for a missing file, distinguishing a lost body from a missing store.
 
         Callers only read bodies that were stored, so an empty store means that its disk is not
         mounted.
@@ -326,7 +326,7 @@ class DiskBodies:
         return False
 
     def check_mounted(self) -> None:
-        """Check that the folder is the store, and not the place where its disk is to be mounted.
+        """Check that the store's folder is not an empty mount point.
 
         Raises:
             BodyStoreFullError: the store is not there.
@@ -380,7 +380,7 @@ UPLOADS: Final = "uploads"
 
 
 class DiskUploads:
-    """Resumable uploads on a local disk: files that grow until they become bodies.
+    """Resumable uploads on a local disk, kept as files that become bodies when complete.
 
     Acknowledged bytes are synced. The size of the file is the offset of the upload; after a crash
     the sender asks for it and continues there.
@@ -391,10 +391,10 @@ class DiskUploads:
         self._folder = bodies.root / UPLOADS
 
     def create(self, upload_id: UUID) -> None:
-        """Create an empty upload; durable on return.
+        """Durably create an empty upload.
 
         Raises:
-            BodyStoreFullError: the disk does not take it.
+            BodyStoreFullError: the disk cannot be written to.
         """
         with _disk_errors():
             self._bodies.check_mounted()
@@ -403,10 +403,10 @@ class DiskUploads:
             _sync_folder(str(self._folder))
 
     def size(self, upload_id: UUID) -> int:
-        """Return the number of bytes so far.
+        """Return the number of bytes uploaded so far.
 
         Raises:
-            UploadGoneError: its file does not exist.
+            UploadGoneError: the upload's file does not exist.
         """
         try:
             return self._path(upload_id).stat().st_size
@@ -416,14 +416,15 @@ class DiskUploads:
 
     @contextmanager
     def opened(self, upload_id: UUID) -> Iterator[IO[bytes]]:
-        """Open an upload for appending, with an exclusive lock; synced when the block ends.
+        """Open an upload for appending under an exclusive lock, and sync it on exit.
 
-        That is also true if the block raises: the bytes until then are kept.
+        The bytes written so far are kept even if the block raises an exception.
 
         Raises:
-            AxisError: ``part.upload-busy``: another call is appending to it or completing it.
-            UploadGoneError: its file does not exist.
-            BodyStoreFullError: the disk does not take it.
+            AxisError: ``part.upload-busy``: another request is appending to or completing the
+                upload.
+            UploadGoneError: the upload's file does not exist.
+            BodyStoreFullError: the disk cannot be written to.
         """
         with self._locked(upload_id, "r+b") as file:
             file.seek(0, os.SEEK_END)
@@ -438,7 +439,7 @@ class DiskUploads:
     def finished(
         self, upload_id: UUID, *, also: Collection[str] = ()
     ) -> Iterator[tuple[StoredBody, Mapping[str, bytes]]]:
-        """Yield size and digests of the bytes on disk; when the block ends, turn them into a body.
+        """Yield the size and digests of an upload, and store it as a body on exit.
 
         If the block raises, the upload stays as it is.
 
@@ -447,25 +448,26 @@ class DiskUploads:
             also: further digests to compute, by their names in :mod:`hashlib`.
 
         Raises:
-            AxisError: ``part.upload-busy``: another call is appending to it or completing it.
-            UploadGoneError: its file does not exist.
-            BodyStoreFullError: the disk does not take it.
+            AxisError: ``part.upload-busy``: another request is appending to or completing the
+                upload.
+            UploadGoneError: the upload's file does not exist.
+            BodyStoreFullError: the disk cannot be written to.
         """
         with self._locked(upload_id, "r+b") as file:
             hashers = {name: hashlib.new(name) for name in {"sha256", *also}}
             size = 0
             with _disk_errors():
-                while piece := file.read(PIECE):
-                    size += len(piece)
+                while chunk := file.read(PIECE):
+                    size += len(chunk)
                     for hasher in hashers.values():
-                        hasher.update(piece)
+                        hasher.update(chunk)
                 os.fsync(file.fileno())
             digests = {name: hasher.digest() for name, hasher in hashers.items()}
             yield StoredBody(digest=digests["sha256"], size_bytes=size), digests
             self._bodies.adopt(self._path(upload_id), digests["sha256"])
 
     def remove(self, upload_id: UUID) -> None:
-        """Discard an upload. Idempotent."""
+        """Discard an upload if it exists."""
         with _disk_errors(), suppress(FileNotFoundError):
             self._path(upload_id).unlink()
 

@@ -1,4 +1,4 @@
-"""Keeps room on the disk that bodies are written to, so that nobody can fill it for all."""
+"""Reserve free space on the body store's disk, so that no sender can fill it."""
 
 from __future__ import annotations
 
@@ -9,16 +9,18 @@ from typing import Final
 
 from axis.store.bodies.errors import BodyStoreFullError
 
-#: How long the result of a look at the disk is reused.
+#: How long a measurement of the free space is reused.
 FRESH_S: Final = 1.0
 
 
 class Room:
-    """The free space of a disk; every writer asks it, while a body grows too.
+    """A guard that refuses writes when a disk has too little free space.
+
+    Every writer consults it, also while a body is being written.
 
     Args:
-        folder: on the disk.
-        least_bytes: with less free space nothing is written; 0 never looks.
+        folder: a folder on the disk.
+        least_bytes: the minimum free space for writing; 0 disables the check.
     """
 
     def __init__(self, folder: Path, least_bytes: int = 0) -> None:
@@ -28,10 +30,10 @@ class Room:
         self._free = 0
 
     def demand(self) -> None:
-        """Return if there is room.
+        """Require that the disk has the minimum free space.
 
         Raises:
-            BodyStoreFullError: there is not, or the disk cannot be read.
+            BodyStoreFullError: there is too little free space, or the disk cannot be read.
         """
         if not self._least_bytes:
             return
@@ -47,6 +49,6 @@ class Room:
 
 
 def free_bytes(folder: Path) -> int:
-    """Return the free space of a disk for this account."""
+    """Return the number of free bytes on a disk that the current account can use."""
     facts = os.statvfs(folder)
     return facts.f_bavail * facts.f_frsize

@@ -6,13 +6,13 @@ from axis.errors import AxisError
 
 
 class BodyMissingError(AxisError):
-    """A body that the records name is not in the store."""
+    """A body that the database refers to is missing from the store."""
 
     code = "body.missing"
 
 
 class BodyCorruptError(AxisError):
-    """The bytes in the store are not those that were put there."""
+    """The bytes of a stored body do not match its digest."""
 
     code = "body.corrupt"
 
@@ -24,6 +24,6 @@ class BodyStoreFullError(AxisError):
 
 
 class UploadGoneError(AxisError):
-    """The file of an upload is not there: it was completed, thrown away, or never begun."""
+    """An upload does not exist because it was completed, discarded or never started."""
 
     code = "part.upload-gone"

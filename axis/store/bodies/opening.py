@@ -1,4 +1,4 @@
-"""Opens the body store that the settings name, and refuses one that could lose data."""
+"""Open the configured body store, and reject a store that could lose data."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from axis.store.bodies.s3 import S3Bodies
 
-#: Retries bridge short outages of the service within a request; after longer ones it fails.
+#: Retries bridge short outages of the service. A longer outage makes the request fail.
 _RETRIES: Final = 3
 _CONNECT: Final = timedelta(seconds=5)
 #: Time-out for a whole transfer. Slow callers slow down reading: 4 GiB at 1 Mbit/s take ten hours.
@@ -33,36 +33,38 @@ _PROBES: Final = "probes"
 
 
 def open_bodies(settings: Settings) -> Bodies:
-    """Return the body store of the settings ``[bodies]``: a folder or an S3 bucket.
+    """Open the folder or S3 bucket that is configured as the body store in ``[bodies]``.
 
     Raises:
         AxisError: ``body.store-settings``: the settings are invalid.
-        AxisError: ``body.store-absent``: it is a bucket, and the library for S3 is not installed.
+        AxisError: ``body.store-absent``: a bucket is configured, but the S3 library is not
+            installed.
         BodyStoreFullError: the folder cannot be created.
     """
     root = settings.path(settings.bodies.path)
     if settings.bodies.url:
         return _open_s3(settings, root)
-    # A store is created once. Created again while its disk is not mounted, it would take bodies
-    # that disappear when the disk is back. The marker is outside it, one for each path.
+    # A store is created only once. If it were created again while its disk is not mounted, it would
+    # accept bodies that disappear when the disk is back. The marker is outside the store, and there
+    # is one marker for each path.
     name = hashlib.sha256(os.fsencode(settings.bodies.path)).hexdigest()[:8]
     marker = settings.path(f".bodies-{name}")
     is_new = not os.path.exists(marker)  # noqa: PTH110  a Path raises where it may not look
     bodies = DiskBodies(root, least_free=settings.intake.free_bytes, create=is_new)
     if is_new:
-        with suppress(OSError):  # a home that may only be read
+        with suppress(OSError):  # the home folder may be read-only
             marker.touch(mode=0o600)
     return bodies
 
 
 def check_bodies(settings: Settings) -> None:
-    """Check at the start of a process that a bucket gives the guarantees that the axis needs.
+    """Check at start-up that a configured S3 bucket provides the required guarantees.
 
     Raises:
         AxisError: ``body.store-unsafe``: the service ignores conditional writes, or is not
             encrypted.
-        BodyStoreFullError: it does not answer now.
-        AxisError: it cannot be opened.
+        BodyStoreFullError: the service is not responding.
+        AxisError: the store cannot be opened.
     """
     if not settings.bodies.url:
         return
@@ -77,7 +79,10 @@ def check_bodies(settings: Settings) -> None:
 
 
 def _check_conditions(store: S3Bodies, url: str) -> None:
-    """Write one object twice: the second write must be refused, and the first must be readable."""
+    """Check that the bucket supports conditional writes and reads from an offset.
+
+    One object is written twice. The second write must be rejected, and the first must be readable.
+    """
     from axis.store.bodies.s3 import store_errors
 
     key, first = f"{_PROBES}/{secrets.token_hex(8)}", secrets.token_bytes(32)
@@ -98,8 +103,8 @@ def _check_conditions(store: S3Bodies, url: str) -> None:
 
 def _open_s3(settings: Settings, root: Path) -> S3Bodies:
     options = settings.bodies
-    place = urlsplit(options.url)
-    if place.scheme != "s3" or not place.netloc:
+    location = urlsplit(options.url)
+    if location.scheme != "s3" or not location.netloc:
         raise AxisError(
             "body.store-settings", key="url", reason=f"{options.url} is not s3://BUCKET/PREFIX"
         )
@@ -114,11 +119,11 @@ def _open_s3(settings: Settings, root: Path) -> S3Bodies:
         from axis.store.bodies.s3 import S3Bodies
     except ImportError as error:
         raise AxisError("body.store-absent") from error
-    given: dict[str, str] = (
+    overrides: dict[str, str] = (
         _credentials(settings.path(options.credentials)) if options.credentials else {}
     )
     if options.endpoint:
-        given["endpoint"] = options.endpoint
+        overrides["endpoint"] = options.endpoint
     client: dict[str, object] = {
         "timeout": _WHOLE,
         "read_timeout": timedelta(seconds=options.timeout_s),
@@ -129,10 +134,10 @@ def _open_s3(settings: Settings, root: Path) -> S3Bodies:
         client["root_certificate"] = _text_of(settings.path(options.ca), "ca")
     try:
         store = S3Store(
-            place.netloc,
-            prefix=place.path.strip("/") or None,
+            location.netloc,
+            prefix=location.path.strip("/") or None,
             config=cast(
-                "S3Config", {"region": options.region, "disable_bulk_delete": True, **given}
+                "S3Config", {"region": options.region, "disable_bulk_delete": True, **overrides}
             ),
             client_options=cast("ClientConfig", client),
             retry_config={"max_retries": _RETRIES, "retry_timeout": _WHOLE},
@@ -146,10 +151,10 @@ def _open_s3(settings: Settings, root: Path) -> S3Bodies:
 
 def _credentials(path: Path) -> dict[str, str]:
     """Read an AWS credentials file: the section that AWS_PROFILE names, or ``default``."""
-    written = configparser.ConfigParser(interpolation=None)
+    parser = configparser.ConfigParser(interpolation=None)
     try:
-        written.read_string(_text_of(path, "credentials"))
-        section = written[os.environ.get("AWS_PROFILE", "default")]
+        parser.read_string(_text_of(path, "credentials"))
+        section = parser[os.environ.get("AWS_PROFILE", "default")]
         found = {
             "access_key_id": section["aws_access_key_id"],
             "secret_access_key": section["aws_secret_access_key"],

@@ -1,4 +1,4 @@
-"""Stores bodies in S3-compatible object storage, for installations with more than one machine.
+"""Store bodies in S3-compatible object storage, for installations on several machines.
 
 The key of an object is the SHA-256 of its bytes. An acknowledged put is durable: the service must
 guarantee that. It also compares each request with the SHA-256 in its signature, so it stores what
@@ -42,16 +42,16 @@ INCOMING: Final = "incoming"
 #: Larger bodies are uploaded in parts of this size.
 PART: Final = 8 * 1024 * 1024
 _AT_ONCE: Final = 4
-#: Bodies that are read in parallel, because the service has a high latency.
+#: The number of bodies that are read in parallel, because the service has a high latency.
 _READERS: Final = 8
-#: An object older than this is written again when the same bytes come, so that its new time of
-#: modification protects it from a purge that is running.
+#: An object older than this is rewritten when the same bytes arrive again, so that its new
+#: modification time protects it from a running purge.
 _FRESH_S: Final = 3600.0
 _T = TypeVar("_T")
 
 
 class S3Writer:
-    """Writes one body to a temporary file on this machine, and uploads it on commit."""
+    """A writer that stores a body in a local temporary file and uploads it on commit."""
 
     def __init__(self, store: S3Bodies, file: IO[bytes]) -> None:
         self._store = store
@@ -71,33 +71,33 @@ class S3Writer:
         self._file.close()
         Path(self._file.name).unlink(missing_ok=True)
 
-    def write(self, piece: bytes) -> None:
-        """Add bytes.
+    def write(self, chunk: bytes) -> None:
+        """Append bytes to the body.
 
         Raises:
-            BodyStoreFullError: the disk of this machine does not take them.
+            BodyStoreFullError: the bytes cannot be written to the local disk.
         """
         self._store.room.demand()
         with _disk_errors():
-            self._file.write(piece)
-        self._hash.update(piece)
-        self.size_bytes += len(piece)
+            self._file.write(chunk)
+        self._hash.update(chunk)
+        self.size_bytes += len(chunk)
 
-    def hash_only(self, piece: bytes) -> None:
-        """Take bytes into the digest and the size without keeping them; never commit after this."""
-        self._hash.update(piece)
-        self.size_bytes += len(piece)
+    def hash_only(self, chunk: bytes) -> None:
+        """Add bytes to the digest and size without storing them; do not commit afterwards."""
+        self._hash.update(chunk)
+        self.size_bytes += len(chunk)
 
     @property
     def digest(self) -> bytes:
-        """SHA-256 of all bytes so far."""
+        """The SHA-256 of all bytes written so far."""
         return self._hash.digest()
 
     def commit(self) -> StoredBody:
-        """Make the body durable under its digest; the same bytes again are one body.
+        """Store the body durably under its digest; identical content is stored only once.
 
         Raises:
-            BodyStoreFullError: the store does not take them now; nothing was promised.
+            BodyStoreFullError: the store is unavailable; the body is not durable.
         """
         with _disk_errors():
             self._file.flush()
@@ -106,12 +106,12 @@ class S3Writer:
 
 
 class S3Bodies:
-    """A content-addressed store in a bucket.
+    """A content-addressed body store in an S3 bucket.
 
     Args:
         store: the bucket, with the prefix of all keys.
         root: a folder on this machine for temporary files.
-        least_free: with less free space on this machine nothing is written.
+        least_free: the minimum free space on the local disk for writing.
         wall: clock in POSIX seconds, replaced in tests.
     """
 
@@ -133,14 +133,14 @@ class S3Bodies:
 
     @property
     def uploads(self) -> S3Uploads:
-        """Unfinished uploads, in the same bucket."""
+        """The store for unfinished uploads, in the same bucket."""
         return S3Uploads(self)
 
     def look(self) -> None:
-        """Check that the service answers and that temporary files can be written.
+        """Check that the S3 service responds and that temporary files can be written.
 
         Raises:
-            BodyStoreFullError: one of them fails.
+            BodyStoreFullError: either check fails.
         """
         with self.writer() as writer:
             writer.write(b"ready?")
@@ -158,10 +158,10 @@ class S3Bodies:
             return S3Writer(self, self._incoming())
 
     def put(self, body: bytes) -> StoredBody:
-        """Store a body that is in memory already; durable on return.
+        """Store an in-memory body durably.
 
         Raises:
-            BodyStoreFullError: the store does not take it now.
+            BodyStoreFullError: the store is unavailable.
         """
         digest = hashlib.sha256(body).digest()
         if not self.create(key_of(digest), body):
@@ -172,9 +172,9 @@ class S3Bodies:
         """Return a body, checked against its digest.
 
         Raises:
-            BodyMissingError: it is not in the store.
-            BodyCorruptError: the bytes are not those that were stored.
-            BodyStoreFullError: the store does not answer now.
+            BodyMissingError: the body is not in the store.
+            BodyCorruptError: the bytes do not match the digest.
+            BodyStoreFullError: the store is unavailable.
         """
         body = self._about(digest, lambda key: bytes(obstore.get(self.store, key).bytes()))
         got = hashlib.sha256(body).digest()
@@ -183,7 +183,7 @@ class S3Bodies:
         return body
 
     def read_each(self, digests: Sequence[bytes]) -> list[bytes | AxisError]:
-        """Return each body, or the error that prevented reading it; reads in parallel."""
+        """Read several bodies in parallel and return the bytes or the read error of each."""
         if len(digests) < 2:
             return [self._read_or_why(digest) for digest in digests]
         return list(self._readers.map(self._read_or_why, digests))
@@ -195,19 +195,19 @@ class S3Bodies:
             return error
 
     def stream(self, digest: bytes, *, start: int = 0) -> Iterator[bytes]:
-        """Yield a body in pieces of at most 256 KiB, from byte ``start`` on.
+        """Yield a body in chunks of at most 256 KiB, starting at byte ``start``.
 
         Raises:
-            BodyMissingError: it is not in the store.
-            BodyCorruptError: the bytes are not those that were stored.
-            BodyStoreFullError: the store does not answer now.
+            BodyMissingError: the body is not in the store.
+            BodyCorruptError: the bytes do not match the digest.
+            BodyStoreFullError: the store is unavailable.
         """
         if start and start >= self.size_of(digest):
             return
         hasher = hashlib.sha256()
-        for piece in self.pieces(key_of(digest), start=start, missing=digest):
-            hasher.update(piece)
-            yield piece
+        for chunk in self.pieces(key_of(digest), start=start, missing=digest):
+            hasher.update(chunk)
+            yield chunk
         if start == 0 and hasher.digest() != digest:
             raise BodyCorruptError(digest=digest.hex(), got=hasher.hexdigest())
 
@@ -215,26 +215,26 @@ class S3Bodies:
         """Verify the digest of a body, in constant memory; return its size in bytes.
 
         Raises:
-            BodyMissingError: it is not in the store.
-            BodyCorruptError: the bytes are not those that were stored.
-            BodyStoreFullError: the store does not answer now.
+            BodyMissingError: the body is not in the store.
+            BodyCorruptError: the bytes do not match the digest.
+            BodyStoreFullError: the store is unavailable.
         """
-        return sum(len(piece) for piece in self.stream(digest))
+        return sum(len(chunk) for chunk in self.stream(digest))
 
     def has(self, digest: bytes) -> bool:
-        """Tell whether a body is in the store; its bytes are not checked.
+        """Return whether a body is in the store, without verifying its content.
 
         Raises:
-            BodyStoreFullError: the store does not answer now.
+            BodyStoreFullError: the store is unavailable.
         """
         return self.head(key_of(digest)) is not None
 
     def size_of(self, digest: bytes) -> int:
-        """Return how many bytes of a body are stored.
+        """Return the size of a stored body in bytes.
 
         Raises:
-            BodyMissingError: it is not in the store.
-            BodyStoreFullError: the store does not answer now.
+            BodyMissingError: the body is not in the store.
+            BodyStoreFullError: the store is unavailable.
         """
         return self._head_of(digest)["size"]
 
@@ -242,16 +242,16 @@ class S3Bodies:
         """Return when a body was last stored, in POSIX seconds of the service's clock.
 
         Raises:
-            BodyMissingError: it is not in the store.
-            BodyStoreFullError: the store does not answer now.
+            BodyMissingError: the body is not in the store.
+            BodyStoreFullError: the store is unavailable.
         """
         return self._head_of(digest)["last_modified"].timestamp()
 
     def remove(self, digest: bytes) -> None:
-        """Delete a body. Idempotent.
+        """Delete a body if it exists.
 
         Raises:
-            BodyStoreFullError: the store does not answer now.
+            BodyStoreFullError: the store is unavailable.
         """
         self.delete(key_of(digest))
 
@@ -260,15 +260,15 @@ class S3Bodies:
         """Yield a temporary copy of a body on this machine, which is deleted afterwards.
 
         Raises:
-            BodyMissingError: it is not in the store.
-            BodyStoreFullError: the store does not answer now, or the disk has no room.
+            BodyMissingError: the body is not in the store.
+            BodyStoreFullError: the store is unavailable, or the local disk is full.
         """
         with _disk_errors():
             file = self._incoming()
         try:
-            for piece in self.stream(digest):
+            for chunk in self.stream(digest):
                 with _disk_errors():
-                    file.write(piece)
+                    file.write(chunk)
             with _disk_errors():
                 file.close()
             yield Path(file.name)
@@ -277,7 +277,7 @@ class S3Bodies:
             Path(file.name).unlink(missing_ok=True)
 
     def put_file(self, file: Path, digest: bytes, size_bytes: int) -> None:
-        """Upload a file of this machine under its digest; durable on return."""
+        """Upload a local file and store it durably under its digest."""
         if size_bytes <= PART:
             body = file.read_bytes()
             if not self.create(key_of(digest), body):
@@ -293,7 +293,7 @@ class S3Bodies:
                     max_concurrency=_AT_ONCE,
                 )
 
-    # --- by key instead of digest; uploads use these, too ---
+    # --- Access by key instead of digest; uploads also use these methods ---
 
     def create(self, key: str, body: bytes) -> bool:
         """Write an object unless the key exists; return whether it was written."""
@@ -313,7 +313,7 @@ class S3Bodies:
                 return None
 
     def delete(self, key: str) -> None:
-        """Delete an object. Idempotent."""
+        """Delete an object from the bucket if it exists."""
         with store_errors():
             try:
                 obstore.delete(self.store, key)
@@ -321,11 +321,11 @@ class S3Bodies:
                 return
 
     def pieces(self, key: str, *, start: int = 0, missing: bytes) -> Iterator[bytes]:
-        """Yield an object's bytes from ``start`` on.
+        """Yield the bytes of an object in chunks, starting at byte ``start``.
 
         Raises:
-            BodyMissingError: it does not exist; ``missing`` is the digest for the message.
-            BodyStoreFullError: the store does not answer now.
+            BodyMissingError: the object does not exist; ``missing`` is the digest for the message.
+            BodyStoreFullError: the store is unavailable.
         """
         with store_errors():
             try:
@@ -340,7 +340,7 @@ class S3Bodies:
                 raise _missing(missing, error) from error
 
     def _put_again(self, digest: bytes, body: bytes, size_bytes: int) -> None:
-        """Write an existing object again to renew its time of modification, unless it is fresh."""
+        """Rewrite an existing object to renew its modification time, unless it is recent."""
         if not self._is_fresh(digest, size_bytes):
             with store_errors():
                 obstore.put(self.store, key_of(digest), body, mode="overwrite", use_multipart=False)
@@ -359,10 +359,10 @@ class S3Bodies:
             raise BodyMissingError(digest=digest.hex())
         return found
 
-    def _about(self, digest: bytes, ask: Callable[[str], _T]) -> _T:
+    def _about(self, digest: bytes, operation: Callable[[str], _T]) -> _T:
         with store_errors():
             try:
-                return ask(key_of(digest))
+                return operation(key_of(digest))
             except FileNotFoundError as error:
                 raise _missing(digest, error) from error
 
@@ -373,21 +373,21 @@ class S3Bodies:
 
 
 def _missing(digest: bytes, error: FileNotFoundError) -> AxisError:
-    """Return the error for a missing object: one body is lost, or the whole bucket is missing."""
+    """Return the error for a missing object, distinguishing a lost body from a lost bucket."""
     if "NoSuchBucket" in str(error):
         return BodyStoreFullError(reason="the bucket is not there")
     return BodyMissingError(digest=digest.hex())
 
 
 def key_of(digest: bytes) -> str:
-    """Return the key of a body, without the store's prefix."""
+    """Return the S3 object key of a body, without the store's prefix."""
     name = digest.hex()
     return f"{name[:2]}/{name[2:4]}/{name}"
 
 
 @contextmanager
 def store_errors() -> Iterator[None]:
-    """Translate the library's exceptions into :class:`BodyStoreFullError`."""
+    """Translate exceptions of the S3 library into :class:`BodyStoreFullError`."""
     try:
         yield
     except (BaseError, FileNotFoundError, OSError, ValueError) as error:
@@ -395,7 +395,7 @@ def store_errors() -> Iterator[None]:
 
 
 def _reason(error: Exception) -> str:
-    """Return the first line of the library's message; the rest is internal detail."""
+    """Return the first line of an S3 error message, without internal details."""
     text = str(error).partition("\n")[0].partition(": <?xml")[0]
     return text[:300]
 
@@ -410,50 +410,50 @@ def _disk_errors() -> Iterator[None]:
 
 UPLOADS: Final = "uploads"
 
-#: Largest stretch in bytes; it is held in memory until it is written.
+#: The maximum segment size in bytes. A segment is held in memory until it is written.
 STRETCH: Final = 8 * 1024 * 1024
 
 
 class S3Uploads:
-    """Resumable uploads in object storage: each stretch of bytes is an object, named by its offset.
+    """Resumable uploads in object storage, kept as segments named by their offsets.
 
-    The next stretch starts where the last one ends, so the size of an upload is found without
-    listing the bucket, which some services update late. Stretches are written only if their key
-    does not exist: of two callers that write at the same offset one is refused, and any machine can
-    continue an upload that another one started.
+    Each segment starts where the previous one ends, so the size of an upload is found without
+    listing the bucket, which some services update late. A segment is written only if its key does
+    not exist. If two callers write at the same offset, one is rejected, and any machine can
+    continue an upload that another machine started.
     """
 
     def __init__(self, bodies: S3Bodies) -> None:
         self._bodies = bodies
 
     def create(self, upload_id: UUID) -> None:
-        """Create an empty upload; durable on return.
+        """Durably create an empty upload.
 
         Raises:
-            BodyStoreFullError: the store does not take it.
+            BodyStoreFullError: the store is unavailable.
         """
         self._bodies.create(_begun(upload_id), b"")
 
     def size(self, upload_id: UUID) -> int:
-        """Return the number of durable bytes.
+        """Return the number of bytes of an upload that are durably stored.
 
         Raises:
             UploadGoneError: there is no such upload.
-            BodyStoreFullError: the store does not answer now.
+            BodyStoreFullError: the store is unavailable.
         """
         return sum(self._stretches(upload_id))
 
     @contextmanager
     def opened(self, upload_id: UUID) -> Iterator[_Tail]:
-        """Open an upload for appending; written bytes are durable when the block ends.
+        """Open an upload for appending; the written bytes are durable when the block ends.
 
-        That is also true if the block raises: the bytes until then are kept.
+        The bytes written so far are kept even if the block raises an exception.
 
         Raises:
-            AxisError: ``part.upload-busy``: another call has appended to it meanwhile, or is
-                completing it.
+            AxisError: ``part.upload-busy``: another request has appended to the upload in the
+                meantime, or is completing it.
             UploadGoneError: there is no such upload.
-            BodyStoreFullError: the store does not take it.
+            BodyStoreFullError: the store is unavailable.
         """
         tail = _Tail(self._bodies, upload_id, self.size(upload_id))
         try:
@@ -465,51 +465,53 @@ class S3Uploads:
     def finished(
         self, upload_id: UUID, *, also: Collection[str] = ()
     ) -> Iterator[tuple[StoredBody, Mapping[str, bytes]]]:
-        """Yield size and digests of the stored bytes; when the block ends, turn them into a body.
+        """Yield the size and digests of an upload, and store it as a body on exit.
 
         If the block raises, the upload stays as it is.
 
         Raises:
-            AxisError: ``part.upload-busy``: another call has appended to it meanwhile.
+            AxisError: ``part.upload-busy``: another request has appended to the upload in the
+                meantime.
             UploadGoneError: there is no such upload.
-            BodyStoreFullError: the store does not take it.
+            BodyStoreFullError: the store is unavailable.
         """
-        stretches = list(self._stretches(upload_id))
+        segments = list(self._stretches(upload_id))
         hashers = {name: hashlib.new(name) for name in also}
         with self._bodies.writer() as writer:
-            for piece in self._pieces(upload_id, stretches):
-                writer.write(piece)
+            for chunk in self._pieces(upload_id, segments):
+                writer.write(chunk)
                 for hasher in hashers.values():
-                    hasher.update(piece)
+                    hasher.update(chunk)
             digests = {name: hasher.digest() for name, hasher in hashers.items()}
             digests["sha256"] = writer.digest
             yield StoredBody(digest=writer.digest, size_bytes=writer.size_bytes), digests
-            # 1. Store the body. After a crash the stretches still exist; completing again works.
+            # 1. Store the body. After a crash the segments still exist, so completion can be
+            #    retried.
             writer.commit()
-        if self.size(upload_id) != sum(stretches):
+        if self.size(upload_id) != sum(segments):
             raise AxisError("part.upload-busy", upload_id=str(upload_id))
-        # 2. Delete the stretches. Those that a crash leaves are removed with the upload's row.
+        # 2. Delete the segments. Any that a crash leaves are removed with the upload's row.
         self.remove(upload_id)
 
     def remove(self, upload_id: UUID) -> None:
-        """Discard an upload. Idempotent.
+        """Discard an upload if it exists.
 
         Raises:
-            BodyStoreFullError: the store does not answer now.
+            BodyStoreFullError: the store is unavailable.
         """
         try:
-            stretches = list(self._stretches(upload_id))
+            segments = list(self._stretches(upload_id))
         except UploadGoneError:
             return
-        at = sum(stretches)
-        # Backwards, so that the stretches that a crash leaves are still found from the start.
-        for size in reversed(stretches):
+        at = sum(segments)
+        # Delete backwards, so that segments left by a crash are still found from the start.
+        for size in reversed(segments):
             at -= size
             self._bodies.delete(_stretch(upload_id, at))
         self._bodies.delete(_begun(upload_id))
 
     def _stretches(self, upload_id: UUID) -> Iterator[int]:
-        """Yield the sizes of the stretches, in order.
+        """Yield the sizes of an upload's segments, in order.
 
         Raises:
             UploadGoneError: there is no such upload.
@@ -521,18 +523,18 @@ class S3Uploads:
             at += head["size"]
             yield head["size"]
 
-    def _pieces(self, upload_id: UUID, stretches: Collection[int]) -> Iterator[bytes]:
+    def _pieces(self, upload_id: UUID, segments: Collection[int]) -> Iterator[bytes]:
         at = 0
-        for size in stretches:
+        for size in segments:
             try:
                 yield from self._bodies.pieces(_stretch(upload_id, at), missing=b"")
-            except BodyMissingError as error:  # another call has completed it
+            except BodyMissingError as error:  # another request has completed the upload
                 raise UploadGoneError(upload_id=str(upload_id)) from error
             at += size
 
 
 class _Tail:
-    """The open end of an upload; collects bytes until they fill a stretch."""
+    """A writer that appends to an S3 upload, buffering bytes until they fill a segment."""
 
     def __init__(self, bodies: S3Bodies, upload_id: UUID, at: int) -> None:
         self._bodies = bodies
@@ -541,24 +543,24 @@ class _Tail:
         self._waiting = bytearray()
 
     def tell(self) -> int:
-        """Return the number of bytes so far."""
+        """Return the current size of the upload in bytes, including buffered bytes."""
         return self._at + len(self._waiting)
 
-    def write(self, piece: memoryview, /) -> int:
-        """Add bytes; return how many were taken.
+    def write(self, chunk: memoryview, /) -> int:
+        """Append bytes to the upload and return the number of bytes accepted.
 
         Raises:
-            AxisError: ``part.upload-busy``: another call has written at the same offset.
-            BodyStoreFullError: the store does not take them.
+            AxisError: ``part.upload-busy``: another request has written at the same offset.
+            BodyStoreFullError: the store is unavailable.
         """
-        taken = min(len(piece), STRETCH - len(self._waiting))
-        self._waiting += piece[:taken]
+        taken = min(len(chunk), STRETCH - len(self._waiting))
+        self._waiting += chunk[:taken]
         if len(self._waiting) == STRETCH:
             self.flush()
         return taken
 
     def flush(self) -> None:
-        """Write the collected bytes as a stretch; durable on return."""
+        """Durably write the buffered bytes as a new segment."""
         if not self._waiting:
             return
         body, self._waiting = bytes(self._waiting), bytearray()

@@ -18,22 +18,22 @@ from axis.errors import AxisError
 from axis.store.bodies.disk_space import Room
 from axis.store.bodies.errors import BodyMissingError
 
-#: Largest piece, in bytes, that a body is read in.
+#: The maximum size, in bytes, of the chunks in which a body is read.
 PIECE: Final = 256 * 1024
-#: A body younger than this (s) is not removed: the same bytes may have come again just now.
+#: A body younger than this is not removed, because the same bytes may just have arrived again.
 YOUNG_S: Final = 86_400.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StoredBody:
-    """Bytes that are durable."""
+    """The digest and size of a durably stored body."""
 
     digest: bytes  #: SHA-256 of the exact bytes (32 bytes)
     size_bytes: int
 
 
 class BodyWriter(Protocol):
-    """Writes one body in pieces; use it as a context manager and call :meth:`commit` inside."""
+    """A context manager that writes a body in chunks; call :meth:`commit` inside the block."""
 
     size_bytes: int
 
@@ -46,25 +46,25 @@ class BodyWriter(Protocol):
         _trace: TracebackType | None,
     ) -> None: ...
 
-    def write(self, piece: bytes) -> None:
-        """Add bytes.
+    def write(self, chunk: bytes) -> None:
+        """Append bytes to the body.
 
         Raises:
-            BodyStoreFullError: the store does not take them.
+            BodyStoreFullError: the bytes cannot be written.
         """
 
-    def hash_only(self, piece: bytes) -> None:
-        """Take bytes into the digest and the size without keeping them; never commit after this."""
+    def hash_only(self, chunk: bytes) -> None:
+        """Add bytes to the digest and size without storing them; do not commit afterwards."""
 
     @property
     def digest(self) -> bytes:
-        """SHA-256 of all bytes so far."""
+        """The SHA-256 of all bytes written so far."""
 
     def commit(self) -> StoredBody:
-        """Make the body durable under its digest; the same bytes again are one body.
+        """Store the body durably under its digest; identical content is stored only once.
 
         Raises:
-            BodyStoreFullError: the store does not take them; nothing was promised.
+            BodyStoreFullError: the bytes cannot be written; the body is not durable.
         """
 
 
@@ -72,44 +72,48 @@ class Appending(Protocol):
     """An upload that is open for appending."""
 
     def tell(self) -> int:
-        """Return the number of bytes so far."""
+        """Return the current size of the upload in bytes."""
 
-    def write(self, piece: memoryview, /) -> int:
-        """Add bytes; return how many were taken."""
+    def write(self, chunk: memoryview, /) -> int:
+        """Append bytes to the upload and return the number of bytes accepted."""
 
 
 class Uploads(Protocol):
-    """Uploads that grow until they become bodies; the database knows which system owns them."""
+    """A store for unfinished uploads, which become bodies when they are complete.
+
+    The database records which system owns each upload.
+    """
 
     def create(self, upload_id: UUID) -> None:
-        """Create an empty upload; durable on return.
+        """Durably create an empty upload.
 
         Raises:
-            BodyStoreFullError: the store does not take it.
+            BodyStoreFullError: the store is unavailable.
         """
 
     def size(self, upload_id: UUID) -> int:
-        """Return the number of durable bytes.
+        """Return the number of bytes of an upload that are durably stored.
 
         Raises:
             UploadGoneError: there is no such upload.
         """
 
     def opened(self, upload_id: UUID) -> AbstractContextManager[Appending]:
-        """Open an upload for appending; written bytes are durable when the block ends.
+        """Open an upload for appending; the written bytes are durable when the block ends.
 
-        That is also true if the block raises: the bytes until then are kept.
+        The bytes written so far are kept even if the block raises an exception.
 
         Raises:
-            AxisError: ``part.upload-busy``: another call is appending to it or completing it.
+            AxisError: ``part.upload-busy``: another request is appending to or completing the
+                upload.
             UploadGoneError: there is no such upload.
-            BodyStoreFullError: the store does not take it.
+            BodyStoreFullError: the store is unavailable.
         """
 
     def finished(
         self, upload_id: UUID, *, also: Collection[str] = ()
     ) -> AbstractContextManager[tuple[StoredBody, Mapping[str, bytes]]]:
-        """Yield size and digests of the stored bytes; when the block ends, turn them into a body.
+        """Yield the size and digests of an upload, and store it as a body on exit.
 
         If the block raises, the upload stays as it is.
 
@@ -118,91 +122,92 @@ class Uploads(Protocol):
             also: further digests to compute, by their names in :mod:`hashlib`.
 
         Raises:
-            AxisError: ``part.upload-busy``: another call is appending to it or completing it.
+            AxisError: ``part.upload-busy``: another request is appending to or completing the
+                upload.
             UploadGoneError: there is no such upload.
-            BodyStoreFullError: the store does not take it.
+            BodyStoreFullError: the store is unavailable.
         """
 
     def remove(self, upload_id: UUID) -> None:
-        """Discard an upload. Idempotent."""
+        """Discard an upload if it exists."""
 
 
 class Bodies(Protocol):
-    """A store of bodies by the SHA-256 of their bytes."""
+    """A store of package and attachment contents, addressed by their SHA-256."""
 
     @property
     def root(self) -> Path:
-        """The folder on this machine that needs free space, for bodies or for temporary files."""
+        """The local folder in which bodies or temporary files are written."""
 
-    room: Room  #: the free space of that folder's disk
+    room: Room  #: guards the free space of that folder's disk
 
     @property
     def uploads(self) -> Uploads:
-        """Unfinished uploads."""
+        """The store for unfinished uploads."""
 
     def look(self) -> None:
-        """Check that the store works.
+        """Check that the body store is available.
 
         Raises:
-            BodyStoreFullError: it does not.
+            BodyStoreFullError: the store is unavailable.
         """
 
     def writer(self) -> BodyWriter:
         """Return a writer for a new body.
 
         Raises:
-            BodyStoreFullError: the store is full, read-only or away.
+            BodyStoreFullError: the store is full, read-only or unreachable.
         """
 
     def put(self, body: bytes) -> StoredBody:
-        """Store a body that is in memory already; durable on return.
+        """Store an in-memory body durably.
 
         Raises:
-            BodyStoreFullError: the store is full, read-only or away.
+            BodyStoreFullError: the store is full, read-only or unreachable.
         """
 
     def read(self, digest: bytes) -> bytes:
         """Return a body, checked against its digest.
 
         Raises:
-            BodyMissingError: it is not in the store.
-            BodyCorruptError: the bytes are not those that were stored.
-            BodyStoreFullError: cannot tell now.
+            BodyMissingError: the body is not in the store.
+            BodyCorruptError: the bytes do not match the digest.
+            BodyStoreFullError: the store is unavailable.
         """
 
     def read_each(self, digests: Sequence[bytes]) -> list[bytes | AxisError]:
-        """Return each body as :meth:`read` does, or the error that ``read`` would raise."""
+        """Read several bodies like :meth:`read` and return the bytes or the error of each."""
 
     def stream(self, digest: bytes, *, start: int = 0) -> Iterator[bytes]:
-        """Yield a body in pieces of at most 256 KiB, from byte ``start`` on.
+        """Yield a body in chunks of at most 256 KiB, starting at byte ``start``.
 
-        With ``start=0`` the digest is checked after the last piece, so callers must discard the
-        pieces if the iteration ends with an error. With another start nothing is checked, and the
+        With ``start=0`` the digest is checked after the last chunk, so callers must discard the
+        chunks if the iteration ends with an error. With another start nothing is checked, and the
         receiver must compare the digest of the assembled bytes.
 
         Raises:
-            BodyMissingError: it is not in the store.
-            BodyCorruptError: the bytes are not those that were stored.
-            BodyStoreFullError: cannot tell now.
+            BodyMissingError: the body is not in the store.
+            BodyCorruptError: the bytes do not match the digest.
+            BodyStoreFullError: the store is unavailable.
         """
 
     def check(self, digest: bytes) -> int:
         """Verify the digest of a body, in constant memory; return its size in bytes.
 
         Raises:
-            BodyMissingError: it is not in the store.
-            BodyCorruptError: the bytes are not those that were stored.
-            BodyStoreFullError: cannot tell now.
+            BodyMissingError: the body is not in the store.
+            BodyCorruptError: the bytes do not match the digest.
+            BodyStoreFullError: the store is unavailable.
         """
 
     def has(self, digest: bytes) -> bool:
-        """Tell whether a body is in the store; its bytes are not checked."""
+        """Return whether a body is in the store, without verifying its content."""
 
     def size_of(self, digest: bytes) -> int:
-        """Return how many bytes of a body are stored.
+        """Return the size of a stored body in bytes.
 
         Raises:
-            BodyMissingError: it is not in the store.
+            BodyMissingError: the body is not in the store.
         """
 
     def written_s(self, digest: bytes) -> float:
@@ -211,26 +216,28 @@ class Bodies(Protocol):
         Storing the same bytes again renews this time, so that a purge does not delete them.
 
         Raises:
-            BodyMissingError: it is not in the store.
+            BodyMissingError: the body is not in the store.
         """
 
     def remove(self, digest: bytes) -> None:
-        """Delete a body. Idempotent.
+        """Delete a body if it exists.
 
         Raises:
-            BodyStoreFullError: the store cannot do it now.
+            BodyStoreFullError: the store is unavailable.
         """
 
     def as_file(self, digest: bytes) -> AbstractContextManager[Path]:
-        """Yield the path of a file with the body, valid within the block; its digest is unchecked.
+        """Yield the path of a file that contains a body, without verifying its digest.
+
+        The path is valid only within the block.
 
         Raises:
-            BodyMissingError: it is not in the store.
+            BodyMissingError: the body is not in the store.
         """
 
 
 def remove_unneeded(bodies: Bodies, digest: bytes, wall: Callable[[], float]) -> bool:
-    """Remove a body that nothing refers to; return False if it is too young and stays for now.
+    """Remove an unreferenced body; return False if it is too recent to be removed.
 
     ``wall`` returns the time in seconds since 1970.
     """

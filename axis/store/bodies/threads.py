@@ -1,4 +1,4 @@
-"""Enters and leaves blocking context managers in a thread, for use in async code."""
+"""Use blocking context managers from async code by running them in a thread."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ T = TypeVar("T")
 
 @asynccontextmanager
 async def in_threads(manager: AbstractContextManager[T]) -> AsyncIterator[T]:
-    """Use ``manager`` for the block; enter and leave it in a thread, because both may block."""
-    given = await asyncio.to_thread(manager.__enter__)
+    """Enter and exit a blocking context manager in a worker thread."""
+    value = await asyncio.to_thread(manager.__enter__)
     try:
-        yield given
+        yield value
     except BaseException as error:
         if not await asyncio.to_thread(manager.__exit__, type(error), error, error.__traceback__):
             raise

@@ -1,6 +1,7 @@
-"""The definitions of all tables, one module for each group; migrations must produce the same.
+"""The definitions of all tables, which the migrations must reproduce.
 
-A module is loaded when it is used; ``METADATA`` of this package loads them all.
+There is one module for each group of tables. A module is loaded when it is used, and reading
+``METADATA`` from this package loads them all.
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ ACCESS_VERSION = sa.Table(
     sa.CheckConstraint("id = 1", name="one_row"),
 )
 
-#: One row for each system that ever called: its last call, and its last connection check.
+#: One row for each system that has made a request, with its last request and connection check.
 SYSTEM_CALL = sa.Table(
     "system_call",
     METADATA,

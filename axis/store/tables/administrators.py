@@ -1,4 +1,4 @@
-"""Tables for administrators, their commands, approvals, and who looked at documents."""
+"""Tables for administrators, admin actions, approvals and the access log."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ ADMIN_REQUEST = sa.Table(
     sa.Column("role", sa.String(16), nullable=False),
     sa.Column("command", sa.String(64), nullable=False),
     sa.Column("arguments", Facts, nullable=False),
-    sa.Column("digest", Digest, nullable=False),  # of command, arguments and who
+    sa.Column("digest", Digest, nullable=False),  # of command, arguments and requester
     sa.Column("why", sa.Text),
     sa.Column("answered_at", Instant),
     sa.Column("answered_by", sa.String(255)),
@@ -52,8 +52,8 @@ ADMIN_REQUEST = sa.Table(
     sa.Index("ix_admin_request_digest", "digest"),
 )
 
-#: One row for each time that a person looked at a document or searched. The ledger has an entry for
-#: each day, with the digest of its rows. No row holds a subject, a body or a searched word.
+#: The access log, with one row for each document view or search. The ledger has an entry for each
+#: day, with the digest of its rows. No row holds a subject, a body or a searched word.
 READING = sa.Table(
     "reading",
     METADATA,
@@ -62,7 +62,7 @@ READING = sa.Table(
     sa.Column("who", sa.String(255), nullable=False),
     sa.Column("action", sa.String(64), nullable=False),  # a command, or a page such as /search
     sa.Column("package_id", sa.Uuid),  # null: a search or a list
-    sa.Column("criteria", sa.Text, nullable=False),  # what was searched by: office since words
+    sa.Column("criteria", sa.Text, nullable=False),  # names of the search criteria
     sa.Column("words", sa.Text, nullable=False),  # a keyed digest of each searched word
     sa.Column("why", sa.Text),
     sa.Index("ix_reading_at", "at"),

@@ -11,7 +11,7 @@ PACKAGE_ATTACHMENT = sa.Table(
     "package_attachment",
     METADATA,
     sa.Column("package_id", sa.Uuid, primary_key=True),
-    sa.Column("position", sa.SmallInteger, primary_key=True),  # inline ones first, from 0
+    sa.Column("position", sa.SmallInteger, primary_key=True),  # from 0, inline attachments first
     sa.Column("content_id", sa.Text, nullable=False),
     sa.Column("name", sa.Text),
     sa.Column("digest", Digest, nullable=False, index=True),

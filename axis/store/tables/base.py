@@ -30,10 +30,10 @@ _INDEXES: Final[list[Callable[[], sa.Index]]] = []
 def add_index(
     table: sa.Table, name: str, *columns: str, where: str | None = None, **options: Any
 ) -> None:
-    """Define an index over some of the rows, or with options of one database.
+    """Define a partial or dialect-specific index, which is added to its table lazily.
 
-    SQLAlchemy loads the code of both databases to check the options, and only migrations need
-    them: so it is added when ``METADATA`` is read from the package.
+    SQLAlchemy loads both dialects to check the options, and only migrations need these indexes. The
+    index is therefore added when ``METADATA`` is read from the package.
     """
     if where is not None:
         options |= {"postgresql_where": sa.text(where), "sqlite_where": sa.text(where)}
@@ -41,7 +41,7 @@ def add_index(
 
 
 def with_indexes() -> sa.MetaData:
-    """Return the metadata after the indexes of :func:`add_index` are added to it."""
+    """Add the indexes defined with :func:`add_index` and return the table metadata."""
     while _INDEXES:
         _INDEXES.pop()()
     return METADATA
@@ -52,19 +52,22 @@ _MICROSECOND: Final = timedelta(microseconds=1)
 
 
 class Instant(sa.types.TypeDecorator[datetime]):
-    """An aware UTC instant: ``timestamptz`` on PostgreSQL, microseconds since 1970 on SQLite."""
+    """A column type for timezone-aware UTC timestamps.
+
+    The value is stored as ``timestamptz`` on PostgreSQL, and as microseconds since 1970 on SQLite.
+    """
 
     impl = sa.DateTime(timezone=True)
     cache_ok = True
 
     def load_dialect_impl(self, dialect: Dialect) -> TypeEngine[Any]:
-        """Choose the column's type."""
+        """Choose the column type for a database dialect."""
         if dialect.name == "sqlite":
             return dialect.type_descriptor(sa.BigInteger())
         return dialect.type_descriptor(sa.DateTime(timezone=True))
 
     def process_bind_param(self, value: datetime | None, dialect: Dialect) -> Any:
-        """Convert a time for the database; a naive one is a bug of the caller."""
+        """Convert a datetime for the database, rejecting naive datetimes."""
         if value is None:
             return None
         if value.tzinfo is None:
@@ -72,14 +75,14 @@ class Instant(sa.types.TypeDecorator[datetime]):
         return (value - _EPOCH) // _MICROSECOND if dialect.name == "sqlite" else value
 
     def process_result_value(self, value: Any, dialect: Dialect) -> datetime | None:
-        """Return a time from the database as aware UTC."""
+        """Convert a database value to a timezone-aware UTC datetime."""
         if value is None:
             return None
         if dialect.name == "sqlite":
-            past: timedelta = value * _MICROSECOND
-            return _EPOCH + past
-        instant: datetime = value.astimezone(UTC)
-        return instant
+            elapsed: timedelta = value * _MICROSECOND
+            return _EPOCH + elapsed
+        timestamp: datetime = value.astimezone(UTC)
+        return timestamp
 
 
 #: An auto-incremented row number; SQLite supports that only in columns declared INTEGER.

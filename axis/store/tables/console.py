@@ -13,16 +13,16 @@ CONSOLE_ACCOUNT = sa.Table(
     METADATA,
     sa.Column("name", sa.String(64), primary_key=True),
     sa.Column("kind", sa.String(16), nullable=False),  # operator, auditor, viewer
-    sa.Column("office_id", sa.String(64)),  # of a viewer: the office whose documents it sees
+    sa.Column("office_id", sa.String(64)),  # for a viewer, the office whose documents are visible
     sa.Column("password", sa.Text),  # Argon2id; null: external sign-in only, or removed
-    sa.Column("totp", sa.LargeBinary),  # sealed with the key of ``[access] key``
-    sa.Column("totp_step", sa.BigInteger),  # of the last used code, which is refused next time
+    sa.Column("totp", sa.LargeBinary),  # encrypted with the key in ``[access] key``
+    sa.Column("totp_step", sa.BigInteger),  # of the last used code, to prevent replay
     sa.Column("must_change", sa.Boolean, nullable=False),  # the password was set by somebody else
     sa.Column("created_at", Instant, nullable=False),
     sa.Column("created_by", sa.String(255), nullable=False),
     sa.Column("removed_at", Instant),
     sa.Column("removed_by", sa.String(255)),
-    sa.Column("openid_issuer", sa.Text),  # with the subject: the person of the first OpenID sign-in
+    sa.Column("openid_issuer", sa.Text),  # with the subject, the identity of the first sign-in
     sa.Column("openid_subject", sa.Text),
 )
 
@@ -45,7 +45,7 @@ DOCUMENT_SEARCH = sa.Table(
     "document_search",
     METADATA,
     sa.Column("package_id", sa.Uuid, primary_key=True),
-    sa.Column("at", Instant, nullable=False),  # when the package was judged
+    sa.Column("at", Instant, nullable=False),  # when the package was validated
     sa.Column("words", _WORDS, nullable=False),
     sa.Column("offices", _OFFICES, nullable=False),
     sa.Index("ix_document_search_at", "at", "package_id"),
@@ -66,8 +66,8 @@ TRAFFIC_HOUR = sa.Table(
     sa.Column("counted_at", Instant, nullable=False),
 )
 
-#: Numbers of deliveries by the hour in which their package was judged. ``bucket`` is their duration
-#: or outcome: axis.store.statistics.
+#: Numbers of deliveries by the hour in which their package was validated. ``bucket`` encodes their
+#: duration or outcome; see axis.store.statistics.
 TRAFFIC = sa.Table(
     "traffic",
     METADATA,
@@ -79,7 +79,8 @@ TRAFFIC = sa.Table(
     sa.Column("deliveries", sa.BigInteger, nullable=False),
 )
 
-#: Unfinished deliveries at the start of an hour, for the offices with the most; ``*`` is the sum.
+#: Unfinished deliveries at the start of an hour, for the offices with the largest backlog. The
+#: office ``*`` holds the total.
 BACKLOG = sa.Table(
     "backlog",
     METADATA,

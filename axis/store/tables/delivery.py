@@ -11,7 +11,7 @@ from axis.store.tables.base import METADATA, Digest, Facts, Instant, add_index
 #: The columns by which unfinished deliveries are counted.
 COUNTED: Final = (*("office_id", "package_id", "system_id", "lane", "state", "held_reason"),)
 
-#: One row for each judged package, accepted or refused.
+#: One row for each validated package, accepted or refused.
 PACKAGE = sa.Table(
     "package",
     METADATA,
@@ -27,13 +27,13 @@ PACKAGE = sa.Table(
     sa.Column("kind", sa.String(16)),  # the message type; null where it could not be read
     sa.Column(
         "document_id", sa.String(255)
-    ),  # the QCVN's DocumentId; of a status: what it is about
+    ),  # the QCVN's DocumentId; for a status, that of its document
     sa.Column("sign", sa.String(128)),  # number/notation, such as 7816/VPCP-TTĐT
     sa.Column("subject", sa.Text),
     sa.Column("sender", sa.String(64)),  # OrganId as written
     sa.Column("sender_office", sa.String(64)),
-    sa.Column("about_package_id", sa.Uuid),  # a status: the document package that it is about
-    sa.Column("about_delivery_id", sa.Uuid),  # and the delivery of it
+    sa.Column("about_package_id", sa.Uuid),  # for a status, the document package it refers to
+    sa.Column("about_delivery_id", sa.Uuid),  # for a status, the delivery it refers to
     sa.Column("business_type", sa.SmallInteger),
     sa.Column("status_code", sa.String(2)),
     sa.Column("priority", sa.SmallInteger),
@@ -42,7 +42,7 @@ PACKAGE = sa.Table(
     sa.Column("weak", sa.String(32)),  # why the signature is weak, if a policy let it pass
     sa.Column("purged", sa.Boolean, nullable=False, server_default=sa.false()),  # see body_purge
     sa.Column("document_type", sa.String(100)),  # TypeName, such as Công văn; used by split rules
-    sa.Column("earlier_package_id", sa.Uuid),  # the sender's latest before it with its DocumentId
+    sa.Column("earlier_package_id", sa.Uuid),  # the sender's previous package with this DocumentId
     sa.UniqueConstraint("system_id", "digest"),
     sa.Index("ix_package_document", "document_id", "sender_office", "decided_at"),
     sa.Index("ix_package_sign", "sign"),
@@ -69,13 +69,13 @@ UNJUDGED_PACKAGE = sa.Table(
     sa.Column("door", sa.String(16), nullable=False),
     sa.Column("received_at", Instant, nullable=False),
     sa.Column("relayed", sa.Text),  # ledger entry under which another axis forwarded it
-    sa.Column("stored", sa.Boolean, nullable=False),  # false: over the limit, only its digest
+    sa.Column("stored", sa.Boolean, nullable=False),  # false: too large, only the digest is kept
     sa.Column("published_at", Instant, nullable=False),  # when its notice was last published
     sa.Column("tries", sa.SmallInteger, nullable=False),  # how often it was published again
-    sa.Column("cause", sa.String(64)),  # what the axis failed with; null: in progress
+    sa.Column("cause", sa.String(64)),  # the cause of the failure; null: in progress
     sa.Column("set_aside_at", Instant),
     sa.Column("times_set_aside", sa.SmallInteger, nullable=False),
-    sa.Column("answer", sa.Text),  # what an API needs to send the verdict to the sender
+    sa.Column("answer", sa.Text),  # data that an API needs to send the verdict
 )
 
 #: One row for each package and receiving office.
@@ -125,5 +125,5 @@ add_index(
     "ix_delivery_unfinished",
     "routed_at",
     where="state in ('held', 'routed', 'fetched', 'parked')",
-    postgresql_include=list(COUNTED),  # what operators count is read from the index alone
+    postgresql_include=list(COUNTED),  # lets operators' counts use an index-only scan
 )

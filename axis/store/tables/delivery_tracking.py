@@ -97,13 +97,13 @@ BODY_PURGE = sa.Table(
     METADATA,
     sa.Column("package_id", sa.Uuid, sa.ForeignKey("package.id"), primary_key=True),
     sa.Column("digest", Digest, nullable=False, index=True),
-    sa.Column("retention", sa.String(16), nullable=False),  # the class it was purged by
+    sa.Column("retention", sa.String(16), nullable=False),  # the retention class that applied
     sa.Column("recorded_at", Instant, nullable=False),
     sa.Column("removed_at", Instant),
 )
 add_index(BODY_PURGE, "ix_body_purge_left", "recorded_at", where="removed_at is null")
 
-#: One row: the last round of the scheduler, and until when nothing expires after a gap in time.
+#: One row with the scheduler's last run, and the end of any pause in expiry after a time gap.
 SCHEDULER_ROUND = sa.Table(
     "scheduler_round",
     METADATA,

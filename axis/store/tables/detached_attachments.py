@@ -15,9 +15,9 @@ PART = sa.Table(
     sa.Column("size_bytes", sa.BigInteger, nullable=False),
     sa.Column("received_at", Instant, nullable=False),  # the last upload
     sa.Column("used_at", Instant, nullable=False),  # the last upload or reference by a package
-    sa.Column("sha384", sa.LargeBinary(48)),  # only if the system asked for it
+    sa.Column("sha384", sa.LargeBinary(48)),  # only if the system requested it
     sa.Column("sha512", sa.LargeBinary(64)),
-    sa.Column("ended_at", Instant),  # packages cannot use it any more; its file may be deleted
+    sa.Column("ended_at", Instant),  # when it expired; its file may then be deleted
     sa.Index("ix_part_digest", "digest"),
     sa.Index("ix_part_used_at", "used_at"),
 )
@@ -35,7 +35,7 @@ PART_UPLOAD = sa.Table(
     sa.Column("touched_at", Instant, nullable=False),
     sa.Column("metadata", sa.Text),  # as the sender wrote it (tus: Upload-Metadata)
     sa.Column("reserved_bytes", sa.BigInteger, nullable=False, server_default="0"),
-    sa.Column("expires_at", Instant),  # of an upload in one request, whose process may die
+    sa.Column("expires_at", Instant),  # for a single-request upload, whose process may die
     sa.Index("ix_part_upload_system_id", "system_id"),
     sa.Index("ix_part_upload_touched_at", "touched_at"),
 )

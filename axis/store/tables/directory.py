@@ -1,4 +1,4 @@
-"""Tables of the directory, which is bitemporal: each row is a fact with a validity and versions.
+"""Tables of the bitemporal directory, in which each row is a versioned fact.
 
 ``valid_from`` and ``valid_to`` say when a fact is true in the country (null: unbounded);
 ``since_version`` and ``until_version`` say in which versions of the directory it is recorded. A
@@ -21,7 +21,7 @@ DIRECTORY_VERSION = sa.Table(
     sa.CheckConstraint("singleton = 1", name="singleton"),
 )
 
-#: One row for each version: who recorded what, and on which legal basis.
+#: One row for each directory version, with its author, summary and legal basis.
 DIRECTORY_CHANGE = sa.Table(
     "directory_change",
     METADATA,
@@ -47,7 +47,7 @@ OFFICE = sa.Table(
 
 
 def _facts(name: str, *columns: sa.schema.SchemaItem, subject: str = "office_id") -> sa.Table:
-    """Return a table of facts with the columns and indexes for versions."""
+    """Define a table of directory facts, with the columns and indexes for versioning."""
     table = sa.Table(
         name,
         METADATA,

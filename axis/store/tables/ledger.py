@@ -13,7 +13,7 @@ import sqlalchemy as sa
 
 from axis.store.tables.base import METADATA, Digest, Instant, Serial
 
-#: What workers append; the notary moves it to ``ledger_entry`` in the order of ``position``.
+#: Entries appended by workers; the notary moves them to ``ledger_entry`` in ``position`` order.
 LEDGER_INBOX = sa.Table(
     "ledger_inbox",
     METADATA,
@@ -52,7 +52,8 @@ LEDGER_HEAD = sa.Table(
     sa.Column("size", sa.BigInteger, nullable=False),
 )
 
-#: One row: the active notary. Taking over raises ``epoch``, which fences off the previous notary.
+#: One row for the active notary. A takeover increments ``epoch``, which fences off the previous
+#: notary.
 LEDGER_NOTARY = sa.Table(
     "ledger_notary",
     METADATA,
@@ -85,7 +86,7 @@ LEDGER_COSIGNATURE = sa.Table(
     sa.Column("cosigned_at", Instant, nullable=False),
 )
 
-#: Answers of time-stamping authorities to checkpoints, and failed requests.
+#: Responses of time-stamping authorities for checkpoints, and failed requests.
 LEDGER_TIMESTAMP = sa.Table(
     "ledger_timestamp",
     METADATA,

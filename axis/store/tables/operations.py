@@ -25,7 +25,7 @@ ALARM_CARE = sa.Table(
     sa.Column("subject", sa.String(512), primary_key=True),
     sa.Column("first_at", Instant, nullable=False),
     sa.Column("told_at", Instant),
-    sa.Column("told", sa.SmallInteger, nullable=False),  # how often
+    sa.Column("told", sa.SmallInteger, nullable=False),  # the number of alerts sent
     sa.Column("escalated_at", Instant),
     sa.Column("acked_at", Instant),
     sa.Column("acked_by", sa.String(255)),
@@ -38,14 +38,15 @@ ALERT_SILENCE = sa.Table(
     METADATA,
     sa.Column("id", sa.Uuid, primary_key=True),
     sa.Column("code", sa.String(64), nullable=False),  # a pattern with *
-    sa.Column("subject", sa.String(512), nullable=False),  # likewise
+    sa.Column("subject", sa.String(512), nullable=False),  # a pattern with *
     sa.Column("until", Instant, nullable=False),
     sa.Column("made_at", Instant, nullable=False),
     sa.Column("made_by", sa.String(255), nullable=False),
     sa.Column("why", sa.Text),
 )
 
-#: One row for each message to one receiver; its id is derived from its content, so it is unique.
+#: One row for each alert message to one recipient. Its ID is derived from its content, so it is
+#: unique.
 ALERT_MESSAGE = sa.Table(
     "alert_message",
     METADATA,

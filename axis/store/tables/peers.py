@@ -1,4 +1,4 @@
-"""Tables for other axes and the packages forwarded to them."""
+"""Tables for peer axes and the packages forwarded to them."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import sqlalchemy as sa
 
 from axis.store.tables.base import METADATA, Instant, add_index
 
-#: One row for each other axis; the directory has a system with the same id for it.
+#: One row for each peer axis; the directory has a system with the same ID for it.
 PEER = sa.Table(
     "peer",
     METADATA,
@@ -15,7 +15,7 @@ PEER = sa.Table(
     sa.Column("token_file", sa.Text, nullable=False),  # path of our token for that axis
     sa.Column("ca_file", sa.Text),  # path of the CA certificate for its TLS certificate
     sa.Column("added_at", Instant, nullable=False),
-    sa.Column("answered_at", Instant),  # when it last answered
+    sa.Column("answered_at", Instant),  # when the peer last responded
     sa.Column("failed_at", Instant),  # the first failure since then
     sa.Column("failure", sa.Text),
 )
@@ -26,11 +26,11 @@ PEER_RELAY = sa.Table(
     METADATA,
     sa.Column("delivery_id", sa.Uuid, sa.ForeignKey("delivery.id"), primary_key=True),
     sa.Column("system_id", sa.String(64), nullable=False),
-    sa.Column("package_id", sa.Uuid, nullable=False),  # its id there
-    sa.Column("entry", sa.String(255), nullable=False),  # there: origin of the log, id of the entry
+    sa.Column("package_id", sa.Uuid, nullable=False),  # the package ID at the peer
+    sa.Column("entry", sa.String(255), nullable=False),  # the peer's log origin and entry ID
     sa.Column("accepted_at", Instant, nullable=False),
-    sa.Column("asked_at", Instant, nullable=False),  # when we last asked for its progress
-    sa.Column("ask_at", Instant),  # when we ask again; null: it has ended there
+    sa.Column("asked_at", Instant, nullable=False),  # when its status was last polled
+    sa.Column("ask_at", Instant),  # the next poll; null: the delivery has ended at the peer
 )
 add_index(PEER_RELAY, "ix_peer_relay_ask_at", "system_id", "ask_at", where="ask_at is not null")
 
@@ -46,5 +46,5 @@ PEER_REFUSAL = sa.Table(
     sa.Column("tries", sa.Integer, nullable=False),
     sa.Column("refused_at", Instant, nullable=False),
     sa.Column("again_at", Instant, nullable=False),  # when it is sent again
-    sa.Column("absent", sa.Boolean, nullable=False),  # it certainly does not have it
+    sa.Column("absent", sa.Boolean, nullable=False),  # the peer is known not to have the package
 )

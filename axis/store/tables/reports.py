@@ -1,4 +1,4 @@
-"""Tables for closed figures, report files, and the documents that answer others."""
+"""Tables for closed reports, report files, and the replies between documents."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ CLOSED_REPORT = sa.Table(
     sa.Column("revision", sa.SmallInteger, primary_key=True, autoincrement=False),
     sa.Column("made_at", Instant, nullable=False),
     sa.Column("content", sa.LargeBinary, nullable=False),  # JSON, packed by zlib
-    sa.Column("who", sa.String(255)),  # of a correction
+    sa.Column("who", sa.String(255)),  # the author of a correction
     sa.Column("why", sa.Text),
 )
 
@@ -22,7 +22,7 @@ CLOSED_REPORT = sa.Table(
 REPORT_FILE = sa.Table(
     "report_file",
     METADATA,
-    sa.Column("name", sa.String(64), primary_key=True),  # in the schedule
+    sa.Column("name", sa.String(64), primary_key=True),  # the name of the schedule entry
     sa.Column("period", sa.String(16), primary_key=True),
     sa.Column("form", sa.String(8), primary_key=True),
     sa.Column("path", sa.Text, nullable=False),

@@ -44,7 +44,7 @@ CERTIFICATE_BINDING = sa.Table(
     sa.CheckConstraint("valid_to is null or valid_from < valid_to", name="validity"),
 )
 
-#: One row. A writer raises a counter first, which locks the row, so versions commit in order.
+#: One row. A writer increments a counter first, which locks the row, so versions commit in order.
 REVOCATION_VERSION = sa.Table(
     "revocation_version",
     METADATA,

@@ -6,7 +6,8 @@ import sqlalchemy as sa
 
 from axis.store.tables.base import METADATA, Digest, Facts, Instant
 
-#: One row; a change of types or takers raises the version, and every process then reloads them.
+#: One row. A change of types or subscribers increments the version, and every process then reloads
+#: them.
 TYPE_CHANGE = sa.Table(
     "type_change",
     METADATA,
@@ -22,7 +23,7 @@ MESSAGE_TYPE = sa.Table(
     sa.Column("type", sa.String(16), primary_key=True),
     sa.Column("version", sa.String(16), primary_key=True),
     sa.Column("state", sa.String(8), nullable=False),  # added | active | retired
-    sa.Column("files", sa.LargeBinary, nullable=False),  # of its folder, MessagePack
+    sa.Column("files", sa.LargeBinary, nullable=False),  # the type's folder, as MessagePack
     sa.Column("digest", Digest, nullable=False),  # SHA-256 of ``files``
     sa.Column("added_at", Instant, nullable=False),
     sa.Column("activated_at", Instant),
@@ -49,7 +50,7 @@ MESSAGE = sa.Table(
     sa.Column("version", sa.String(16), nullable=False),
     sa.Column("sender_office", sa.String(64), nullable=False),
     sa.Column("step", sa.String(255)),
-    sa.Column("order_key", sa.String(255)),  # what it is a revision of
+    sa.Column("order_key", sa.String(255)),  # the key of its series of revisions
     sa.Column("revision", sa.Integer),
     sa.Column("content", Digest, nullable=False),  # SHA-256 of the canonical payload
     sa.Column("due_at", Instant),

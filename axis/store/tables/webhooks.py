@@ -1,4 +1,4 @@
-"""Tables for the webhooks of systems and for enrolments."""
+"""Tables for the webhooks of systems and for enrollments."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ WEBHOOK_HEALTH = sa.Table(
     sa.Column("reason", sa.Text, nullable=False),
 )
 
-#: One row for each enrolment; states: offered, requested, approved, rejected, collected.
+#: One row for each enrollment; states: offered, requested, approved, rejected, collected.
 ENROLLMENT = sa.Table(
     "enrollment",
     METADATA,
@@ -61,6 +61,6 @@ ENROLLMENT = sa.Table(
     sa.Column("decided_by", sa.String(255)),
     sa.Column("why", sa.Text),
     sa.Column("token_id", sa.String(16)),
-    sa.Column("former_token_id", sa.String(16)),  # the one that it replaced, for an hour more
+    sa.Column("former_token_id", sa.String(16)),  # the replaced token, valid for one more hour
     sa.Column("office_id", sa.String(64)),  # null: offered by a version that kept only the code
 )
