@@ -1,6 +1,6 @@
-"""The office agent: connects an office to the axis by folders, also over an unreliable connection.
+"""The office agent, which exchanges documents with the axis through local folders.
 
-Files dropped into ``outbox`` are signed and sent; received documents are verified and saved in
-``inbox``. A spool in SQLite records every step, so that a power cut loses nothing and sends nothing
-twice.
+Files placed in ``outbox`` are signed and sent. Received documents are verified and saved in
+``inbox``. The agent works over unreliable connections. A spool in SQLite records every step, so
+that a power cut loses nothing and sends nothing twice.
 """

@@ -1,4 +1,4 @@
-"""Add the axis's reports about attachments to the note of a received document.
+"""Add the attachment check results to the information file of a received document.
 
 The axis checks signatures in the background. If a check is still pending when the document
 arrives, the note says so and is rewritten when the result is available.
@@ -36,7 +36,7 @@ _GIVE_UP_S: Final = 86400.0
 
 
 class AttachmentNotes:
-    """Keeps the attachment reports in the notes of ``inbox`` current.
+    """Updater of the attachment check results in the information files in ``inbox``.
 
     Args:
         keeps_summaries: also save a summary for a local eOffice; see :func:`read_summary`.
@@ -48,7 +48,7 @@ class AttachmentNotes:
         self._places, self._spool, self._client = places, spool, client
         self._lang = lang
         self._keeps_summaries = keeps_summaries
-        #: delivery id → when it was first requested and when to ask next, in POSIX seconds
+        #: Maps a delivery id to the times of the first and the next request, in POSIX seconds.
         self._pending = msgspec.json.decode(
             spool.word(_PENDING_KEY) or "{}", type=ready(dict[str, tuple[float, float]])
         )
@@ -59,7 +59,10 @@ class AttachmentNotes:
         return min(wait_s, max(1.0, due - time.time()))
 
     def fetch_section(self, delivery_id: str) -> bytes:
-        """Return the end of a delivery's note, and remember to ask again if it is not final."""
+        """Fetch the attachment section of a delivery's information file.
+
+        Another request is scheduled if the reports are not final yet.
+        """
         reports: Sequence[AttachmentReport] = ()
         try:
             reports = self._client.run(list_attachments(f"/v1/deliveries/{delivery_id}"))
@@ -76,7 +79,7 @@ class AttachmentNotes:
         return self._heading() + "".join(f"{line}\r\n" for line in lines).encode()
 
     def refresh(self) -> None:
-        """Ask again for the pending reports that are due, and rewrite their notes."""
+        """Fetch the pending attachment reports that are due, and rewrite their notes."""
         for delivery_id, (_, due) in list(self._pending.items()):
             if due > time.time():
                 continue
@@ -109,7 +112,7 @@ class AttachmentNotes:
 
 
 def read_summary(spool: Spool, delivery_id: str) -> str | None:
-    """Return the reports about a delivery's attachments in one line, if there are any."""
+    """Return the one-line summary of a delivery's attachment reports, or None."""
     return spool.word(_summary_key(delivery_id))
 
 

@@ -23,7 +23,7 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 def _folder_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add ``--folder`` to a command, and report it if the disk of that folder is full."""
+    """Add the ``--folder`` option to a command, and report a full disk as a clear error."""
 
     @wraps(command)
     def run_command(*arguments: Any, folder: Path, **options: Any) -> None:
@@ -96,10 +96,10 @@ def enroll(
                 module=module, token=token, label=label, pin_file=str(pin_file.absolute())
             )
         credentials = Own(certificate=certificate, key=key, pkcs11=pkcs11)
-    read, is_shown = read_bundle(bundle), False
+    parsed_bundle, is_shown = read_bundle(bundle), False
     while True:
         try:
-            places = enroll(folder, read, own=credentials, lang=session.lang)
+            places = enroll(folder, parsed_bundle, own=credentials, lang=session.lang)
             break
         except WaitsForApprovalError as error:
             if not is_shown:
@@ -110,9 +110,9 @@ def enroll(
                 raise
             time.sleep(5)
     if as_json:
-        show_object({"office": read.office, "url": read.url, "folder": str(places.home)})
+        show_object({"office": parsed_bundle.office, "url": parsed_bundle.url, "folder": str(places.home)})
     else:
-        say(f"{read.office}: {places.home}")
+        say(f"{parsed_bundle.office}: {places.home}")
         say("axis agent doctor --folder {home}", home=places.home)
 
 
@@ -139,7 +139,7 @@ def run(folder: Path, vxp: str | None) -> None:
     from axis.workers.serve.logs import begin_logging
 
     begin_logging(LogSettings(), "agent")
-    keep_files_private(0o027)  # clerks of its group read what came
+    keep_files_private(0o027)  # clerks in the agent's group must be able to read received files
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.set())
@@ -252,8 +252,8 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
     with agent.spool() as spool:
         jobs = spool.all(Job) if everything else spool.due(Job, OPEN_JOBS, float("inf"))
         jobs += [] if everything else list_undelivered(agent.places, spool)
-        came = spool.all(Delivery)
-        drops, held = unsent(agent.places, spool)
+        deliveries = spool.all(Delivery)
+        items, blocked = unsent(agent.places, spool)
     rows = [
         {
             "way": "out",
@@ -266,8 +266,8 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
         }
         for job in jobs
     ]
-    lying = {drop.name: None for drop in drops} | {
-        files.name: told_of(files.error, agent.settings.lang) for files in held
+    outbox_reasons = {drop.name: None for drop in items} | {
+        files.name: told_of(files.error, agent.settings.lang) for files in blocked
     }
     rows += [
         {
@@ -275,11 +275,11 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
             "name": name,
             "state": "outbox",
             "tries": 0,
-            "code": told.code if told else None,
-            "text": told.text if told else None,
+            "code": note.code if note else None,
+            "text": note.text if note else None,
             "id": None,
         }
-        for name, told in lying.items()
+        for name, note in outbox_reasons.items()
     ]
     rows += [
         {
@@ -291,7 +291,7 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
             "text": delivery.told.text if delivery.told else None,
             "id": delivery.id,
         }
-        for delivery in came
+        for delivery in deliveries
         if everything or delivery.state not in {"done", "stored", "gone", "refused"}
     ]
     show_rows(rows, as_json=as_json, columns=("way", "name", "state", "tries", "code", "text"))
@@ -313,9 +313,9 @@ def doctor(context: click.Context, folder: Path, as_json: bool) -> None:
     """
     from adapters.agent.doctor import examine
 
-    bad = False
+    has_failed = False
     for finding in examine(folder):
-        bad = bad or finding.outcome == "wrong"
+        has_failed = has_failed or finding.outcome == "wrong"
         if as_json:
             show_object(
                 {
@@ -329,5 +329,5 @@ def doctor(context: click.Context, folder: Path, as_json: bool) -> None:
             show_line(f"{finding.outcome:8} {finding.check:9} {finding.text}")
             if finding.hint:
                 show_line(f"         → {finding.hint}")
-    if bad:
+    if has_failed:
         context.exit(1)

@@ -1,4 +1,4 @@
-"""Detects files that cannot be sent as they are: empty, still being written, or only a shortcut."""
+"""Detect files that cannot be sent because they are empty, incomplete or shortcuts."""
 
 from __future__ import annotations
 
@@ -11,26 +11,26 @@ from typing import Final
 from adapters.agent.file_names import visible_name
 from axis.errors import AxisError
 
-#: Endings of temporary files that programs write while they copy or download.
+#: Extensions of the temporary files that programs write while they copy or download.
 UNFINISHED: Final = (
     ".part", ".partial", ".tmp", ".crdownload", ".filepart", ".download", ".opdownload",
 )  # fmt: skip
-#: Endings of files that only lead to a document.
+#: Extensions of shortcut files, which only link to a document.
 _SHORTCUTS: Final = frozenset({".lnk", ".url", ".webloc", ".gdoc", ".gsheet", ".gslides"})
 _HEAD: Final = 512
 _TAIL: Final = 64 * 1024
-#: How near its end a PDF must have its end mark; readers accept the same.
+#: Maximum distance of the ``%%EOF`` marker from the end of a PDF, as PDF readers accept it.
 _PDF_END: Final = 1024
-#: The first line of a PDF; a file that only begins with the letters is not judged.
+#: The first line of a PDF. A file that merely starts with ``%PDF`` is not checked as a PDF.
 _PDF: Final = re.compile(rb"%PDF-\d\.\d *[\r\n]")
 _OLE: Final = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"  #: .doc, .xls and .ppt
 _FREE_SECTOR: Final = 0xFFFFFFFF
 
 
 def flaw_of(path: Path) -> AxisError | None:
-    """Return why a file must not be sent as it is now, or None.
+    """Return the error that currently prevents sending a file, or None.
 
-    Copy programs may reserve a file's whole length first, so zeros at its end do not count.
+    Copy programs may preallocate the whole file, so trailing zeros are ignored.
     """
     name = visible_name(path.name)
     if not _is_text(path.name):
@@ -52,7 +52,7 @@ def flaw_of(path: Path) -> AxisError | None:
 
 
 def _is_text(name: str) -> bool:
-    """Return whether a name is Unicode; one from an old system may be bytes of a code page."""
+    """Return whether a file name is valid Unicode rather than bytes of a legacy code page."""
     return not any("\ud800" <= letter <= "\udfff" for letter in name)
 
 
@@ -69,9 +69,10 @@ def _is_whole(path: Path, size: int, head: bytes, tail: bytes) -> bool:
 
 
 def _has_all_sectors(path: Path, size: int, head: bytes) -> bool:
-    """Return whether an old Office file has every sector that its allocation table lists.
+    """Return whether a legacy Office file has every sector in its allocation table.
 
-    [MS-CFB] 2.2 and 2.3; the first 109 parts of the table, which are listed in the header.
+    See [MS-CFB] 2.2 and 2.3. Only the first 109 sectors of the table are read, because the header
+    lists them.
     """
     length = 1 << head[30]
     count = min(struct.unpack_from("<I", head, 44)[0], 109)

@@ -1,4 +1,4 @@
-"""Builds the package for a dropped file or form, signs it, and saves it durably.
+"""Build the package for an outbox item, sign it, and save it durably.
 
 A package is signed only once. Its bytes and the job are on disk before anything is sent, so that
 after a crash the same bytes are sent, which the axis recognises as the same package.
@@ -41,11 +41,11 @@ from axis.trust.values import Shape
 
 log = logging.getLogger(__name__)
 
-#: Limits for reading here; the axis enforces its own limits later.
+#: Limits for parsing in the agent. The axis enforces its own limits later.
 LIMITS: Final = Limits(package_bytes=256 * 1024 * 1024)
-#: The largest file; the axis's own limit is the same unless its operator changes it.
+#: Maximum file size. The axis has the same limit unless its operator changes it.
 MOST_BYTES: Final = 4 * 1024**3
-#: All files inside a package, so that in base64 they stay below the axis's limit of a package.
+#: Maximum total size of inline files, so that their base64 form fits the package size limit.
 _MOST_INSIDE: Final = Limits().package_bytes * 2 // 3
 
 
@@ -58,10 +58,13 @@ def make_job(
     now: datetime,
     office_name: str | None = None,
 ) -> Job:
-    """Return the job for a drop, with its package on disk; a permanently invalid one is refused.
+    """Build and save the package for an outbox item, and return its send job.
+
+    A permanently invalid item results in a job in the state ``refused``.
 
     Raises:
-        AxisError: it cannot be made now (fault OUTAGE), for example without the key token.
+        AxisError: the package cannot be built now (fault OUTAGE), for example because the hardware
+            token is missing.
         OSError: the disk is full or broken.
     """
     sources: list[Source] = []
@@ -76,7 +79,7 @@ def make_job(
         error = failure if isinstance(failure, AxisError) else AxisError()
         if error.fault is Fault.OUTAGE:
             raise
-        if error.fault is Fault.AXIS:  # trying again would give the same
+        if error.fault is Fault.AXIS:  # a retry would fail in the same way
             log.exception("a drop cannot be made into a package", extra={"drop": drop.name})
         reason = told_of(error, settings.lang, _all_errors(drop, error))
         return Job(
@@ -108,7 +111,7 @@ def keep_package(package: bytes, places: Places) -> str:
 
 
 def signed_package(data: bytes, signer: Signer, *, apart: bool | None = None) -> bytes:
-    """Return the package signed by the office; an already signed one is unchanged.
+    """Sign a package with the office's key, unless it is already signed.
 
     Raises:
         AxisError: it is not a valid package, or cannot be signed now (fault OUTAGE).
@@ -125,93 +128,98 @@ def document_id_of(package: bytes) -> str | None:
 
 
 def told_of(error: AxisError, lang: Lang, more: Sequence[str] = ()) -> StaffNote:
-    """Return the reason of a refusal in the staff's language."""
+    """Convert an error to a note for the office staff in their language."""
     text, hint = words(error, lang)
     return StaffNote(code=error.code, text=text, hint=hint, more=tuple(more))
 
 
 def _package(
-    drop: Drop,
+    item: Drop,
     digests: Mapping[Path, str],
     settings: AgentSettings,
     signer: Signer,
     now: datetime,
     office_name: str | None,
 ) -> tuple[bytes, list[Path]]:
-    """Return the signed package, and the files that are sent separately.
+    """Return the signed package of an outbox item and its detached attachments.
 
-    Only what goes into the package is read into memory.
+    Only the files that go inside the package are read into memory.
     """
-    if drop.package is not None:
-        _check_size([drop.package], LIMITS.package_bytes)
-        data = _read(drop.package)
-        signed = signed_package(data, signer, apart=bool(drop.others) or None)
-        return signed, list(drop.others)
-    assert drop.form is not None  # noqa: S101  a drop is a package or a form
-    form = _form(drop.form, settings)
+    if item.package is not None:
+        _check_size([item.package], LIMITS.package_bytes)
+        data = _read(item.package)
+        signed = signed_package(data, signer, apart=bool(item.others) or None)
+        return signed, list(item.others)
+    assert item.form is not None  # noqa: S101  a drop is a package or a form
+    form = _form(item.form, settings)
     if form.type in {"recall", "update"} and not form.about:
-        form = replace(form, about=[AboutForm(document_id=_earlier_document(drop))])
-    if form.type != "status" and not drop.others:
-        raise AxisError("agent.no-attachment", name=drop.form.name)
-    _check_size(drop.others, MOST_BYTES)
+        form = replace(form, about=[AboutForm(document_id=_earlier_document(item))])
+    if form.type != "status" and not item.others:
+        raise AxisError("agent.no-attachment", name=item.form.name)
+    _check_size(item.others, MOST_BYTES)
     files = [
         (name, mimetypes.guess_type(name)[0], bytes.fromhex(digests[path]))
-        for name, path in zip(_names(drop.others), drop.others, strict=True)
+        for name, path in zip(_names(item.others), item.others, strict=True)
     ]
     sender_name = office_name if form.sender == settings.office else None
     envelope, ids = compose(form, files, now=now, sender_name=sender_name)
-    apart = _apart(drop.others, settings.apart_bytes)
-    named = list(zip(ids, drop.others, strict=True))
-    inside = {content_id: _read(path) for content_id, path in named if path not in apart}
+    detached = _apart(item.others, settings.apart_bytes)
+    named = list(zip(ids, item.others, strict=True))
+    inside = {content_id: _read(path) for content_id, path in named if path not in detached}
     package = encode(envelope, inside)
-    if not apart:
+    if not detached:
         return sign(package, signer), []
-    signed_apart = {
-        content_id: bytes.fromhex(digests[path]) for content_id, path in named if path in apart
+    detached_digests = {
+        content_id: bytes.fromhex(digests[path]) for content_id, path in named if path in detached
     }
-    return sign(package, signer, Shape.MANIFEST, apart=signed_apart), apart
+    return sign(package, signer, Shape.MANIFEST, apart=detached_digests), detached
 
 
-def _earlier_document(drop: Drop) -> str:
-    """Return the id of the document whose folder came back from ``sent``.
+def _earlier_document(item: Drop) -> str:
+    """Return the id of the earlier document whose folder was copied from ``sent``.
 
     Raises:
         AxisError: ``agent.no-earlier-document``: its package is not among the files.
     """
-    for path in drop.paths:
+    for path in item.paths:
         if path.name == SENT_PACKAGE and (document_id := document_id_of(_read(path))):
             return document_id
-    raise AxisError("agent.no-earlier-document", name=drop.name)
+    raise AxisError("agent.no-earlier-document", name=item.name)
 
 
-def _apart(paths: Sequence[Path], most: int) -> list[Path]:
-    """Return the files over ``most`` bytes, and the largest of the others if all are too much."""
-    apart: list[Path] = []
-    inside = 0
+def _apart(paths: Sequence[Path], max_inline_bytes: int) -> list[Path]:
+    """Select the files to send as detached attachments.
+
+    These are the files above the size threshold, and the largest remaining files if the total
+    inline size would exceed its limit.
+    """
+    detached: list[Path] = []
+    inline_bytes = 0
     for size, path in sorted((path.stat().st_size, path) for path in paths):
-        inside += size
-        if size > most or inside > _MOST_INSIDE:
-            apart.append(path)
-    return apart
+        inline_bytes += size
+        if size > max_inline_bytes or inline_bytes > _MOST_INSIDE:
+            detached.append(path)
+    return detached
 
 
-def _check_size(paths: Sequence[Path], most_bytes: int) -> None:
-    """Refuse what the axis would not take, before it is read into memory."""
+def _check_size(paths: Sequence[Path], max_bytes: int) -> None:
+    """Check the number and size of files against the limits before reading them."""
     limits = Limits()
     if len(paths) > limits.attachments:
-        most = f"≤ {limits.attachments}"
-        raise AxisError("attachment.too-many", expected=most, got=len(paths))
+        expected = f"≤ {limits.attachments}"
+        raise AxisError("attachment.too-many", expected=expected, got=len(paths))
     for path in paths:
-        if path.stat().st_size > most_bytes:
-            allowed, got = most_bytes // 1024**2, path.stat().st_size // 1024**2
+        if path.stat().st_size > max_bytes:
+            allowed, got = max_bytes // 1024**2, path.stat().st_size // 1024**2
             raise AxisError("agent.file-too-large", name=path.name, expected=allowed, got=got)
 
 
 def _names(paths: Sequence[Path]) -> list[str]:
-    """Return the attachments' names; two of one name are told apart by their folders.
+    """Return the attachment names, adding the folder name to duplicates.
 
     Raises:
-        AxisError: ``agent.name-too-long``: with the number of letters, which staff can count.
+        AxisError: ``agent.name-too-long``, with the length in characters so that staff can count
+            it.
     """
     names: list[str] = []
     for path in paths:
@@ -219,25 +227,25 @@ def _names(paths: Sequence[Path]) -> list[str]:
         if name in names:
             name = visible_name(f"{path.parent.name} - {path.name}")
         names.append(name)
-        most = Limits().attachment_name_bytes
-        if len(name.encode()) > most:
-            fits = len(name.encode()[:most].decode("utf-8", "ignore"))
+        max_bytes = Limits().attachment_name_bytes
+        if len(name.encode()) > max_bytes:
+            fits = len(name.encode()[:max_bytes].decode("utf-8", "ignore"))
             raise AxisError("agent.name-too-long", name=name, got=len(name), expected=fits)
     return names
 
 
 def _form(path: Path, settings: AgentSettings) -> Form:
-    """Read a form; the default sender is the office."""
+    """Read a form file, using this office as the default sender."""
     _check_size([path], SMALL_FILE_BYTES)
     return parse_form(_read(path), {}, source=path.name, defaults={"sender": settings.office})
 
 
-def _all_errors(drop: Drop, error: AxisError) -> list[str]:
+def _all_errors(item: Drop, error: AxisError) -> list[str]:
     """Return the package's other errors, so that all can be corrected at once."""
-    if drop.package is None or error.code == "agent.file-too-large":
+    if item.package is None or error.code == "agent.file-too-large":
         return []
     try:
-        found = diagnose(drop.package.read_bytes(), LIMITS)
+        found = diagnose(item.package.read_bytes(), LIMITS)
     except (OSError, AxisError):
         return []
     return [
@@ -265,18 +273,18 @@ def _read(path: Path) -> bytes:
 
 
 def _keep_part(path: Path, sha256: str, places: Places) -> None:
-    """Copy a separate attachment, so that it cannot be removed while it is being sent."""
+    """Copy a detached attachment to the spool so that it survives until it is sent."""
     target = places.bytes / sha256
     if target.exists():
         return
-    part = target.with_suffix(".part")
+    temporary = target.with_suffix(".part")
     try:
-        shutil.copyfile(path, part)
-        with part.open("rb+") as file:
+        shutil.copyfile(path, temporary)
+        with temporary.open("rb+") as file:
             os.fsync(file.fileno())
-        if measure(part).sha256.hex() != sha256:  # it changed after it was signed
+        if measure(temporary).sha256.hex() != sha256:  # it changed after it was signed
             raise AxisError("agent.incomplete", name=path.name)
-        part.replace(target)
+        temporary.replace(target)
     finally:
-        part.unlink(missing_ok=True)  # a full disk gets its room back
+        temporary.unlink(missing_ok=True)  # free the space if the disk is full
     sync_folder(target.parent)

@@ -15,13 +15,13 @@ from axis.trust.sign import Signer
 
 
 class AgentContext:
-    """The folder, settings, key and connections that all parts of an agent share."""
+    """The folders, settings, key and connections shared by all components of an agent."""
 
     def __init__(self, home: Path, *, listen: str | None = None) -> None:
-        """Read the settings; nothing is sent yet.
+        """Load the settings and create the folders without contacting the axis.
 
         Args:
-            home: the folder.
+            home: the agent's root folder.
             listen: address of the VXP API, which overrides the settings.
 
         Raises:
@@ -34,18 +34,18 @@ class AgentContext:
 
     @cached_property
     def signer(self) -> Signer:
-        """The office's key, opened when first needed; an unavailable token is tried again."""
+        """The office's signer, opened on first use and retried if the token is unavailable."""
         return open_signer(self.settings, self.places.home)
 
     def spool(self) -> Spool:
-        """Return a new connection to the spool."""
+        """Open a new connection to the spool database."""
         return Spool(self.places.state / "spool.db")
 
     def client(self, spool: Spool, *, patience_s: float = 20.0) -> Client:
-        """Return a new client.
+        """Create a client for the REST API of the axis.
 
         Raises:
-            AxisError: a file of the settings is missing.
+            AxisError: a file named in the settings is missing.
         """
         settings, home = self.settings, self.places.home
         return Client(

@@ -1,4 +1,4 @@
-"""The agent's self-check of everything that sending and receiving need."""
+"""Check the prerequisites for sending and receiving with the agent."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ SOON: Final = timedelta(days=30)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Finding:
-    """The result of one check."""
+    """The result of one diagnostic check of the agent."""
 
     check: str
     outcome: Outcome
@@ -43,7 +43,10 @@ class Finding:
 
 
 def examine(home: Path) -> Iterator[Finding]:
-    """Run the checks and yield their findings; with invalid settings only that is reported."""
+    """Run the diagnostic checks and yield their results.
+
+    If the settings are invalid, only that error is reported.
+    """
     try:
         settings = load_agent_settings(home)
     except AxisError as error:
@@ -92,9 +95,9 @@ def _folders(agent: Agent) -> Finding:
 
 def _spool(agent: Agent) -> Finding:
     with agent.spool() as spool:
-        verdict = spool.check()
-    outcome: Outcome = "ok" if verdict == "ok" else "wrong"
-    return Finding(check="spool", outcome=outcome, text=verdict)
+        result = spool.check()
+    outcome: Outcome = "ok" if result == "ok" else "wrong"
+    return Finding(check="spool", outcome=outcome, text=result)
 
 
 def _key(agent: Agent) -> Finding:
@@ -144,12 +147,12 @@ def _clock(agent: Agent) -> Finding:
     try:
         with httpx.Client(**options) as http:
             date = http.get("/v1/me").headers.get("date", "")
-        there = email.utils.parsedate_to_datetime(date)
+        server_time = email.utils.parsedate_to_datetime(date)
     except (httpx.HTTPError, ValueError, TypeError):
         return Finding(check="clock", outcome="warning", text="the axis does not tell its time")
-    apart = abs(datetime.now(UTC) - there)
-    outcome: Outcome = "ok" if apart < SKEW else "wrong"
-    return Finding(check="clock", outcome=outcome, text=f"{apart.total_seconds():.0f} s apart")
+    skew = abs(datetime.now(UTC) - server_time)
+    outcome: Outcome = "ok" if skew < SKEW else "wrong"
+    return Finding(check="clock", outcome=outcome, text=f"{skew.total_seconds():.0f} s apart")
 
 
 def _log(agent: Agent) -> Finding:
@@ -160,27 +163,27 @@ def _log(agent: Agent) -> Finding:
 
 def _waiting(agent: Agent) -> Finding:
     with agent.spool() as spool:
-        jobs, came = spool.count(Job), spool.count(Delivery)
-    suspect = came.get("suspect", 0)
+        jobs, deliveries = spool.count(Job), spool.count(Delivery)
+    suspect = deliveries.get("suspect", 0)
     open_ = sum(jobs.get(state, 0) for state in OPEN_JOBS)
-    rest = sum(
-        came.get(state, 0)
+    unfinished = sum(
+        deliveries.get(state, 0)
         for state in ("known", "kept", "shown", "agreed", "declined", "confirmed")
     )
-    text = f"to send {open_}, to take {rest}, suspect {suspect}"
-    if offered := came.get("offered", 0):
+    text = f"to send {open_}, to take {unfinished}, suspect {suspect}"
+    if offered := deliveries.get("offered", 0):
         text += f", offered to the eOffice {offered}"
     return Finding(check="waiting", outcome="warning" if suspect else "ok", text=text)
 
 
 def _files(agent: Agent) -> Finding:
     with agent.spool() as spool:
-        _, held = unsent(agent.places, spool)
+        _, blocked = unsent(agent.places, spool)
     counts = count_entries(agent.places)
     text = ", ".join(f"{name} {count}" for name, count in counts.items())
-    if not held:
+    if not blocked:
         return Finding(check="files", outcome="ok", text=text)
-    reason, hint = words(held[0].error, agent.settings.lang)
+    reason, hint = words(blocked[0].error, agent.settings.lang)
     return Finding(check="files", outcome="warning", text=f"{text}; {reason}", hint=hint)
 
 

@@ -1,8 +1,8 @@
-"""Enrols an office with one command: from an enrolment bundle to a working folder.
+"""Enroll an office by turning an enrollment bundle into a working agent folder.
 
-The key and the token are created at the office; the axis gets only the digest of the token. After a
-crash the next call continues with the same ones, which the axis recognises. They belong to one
-bundle, and replace those of an earlier enrolment of the folder only after the approval.
+The key and the token are created at the office, and the axis receives only the digest of the token.
+After a crash, the next call reuses the same key and token, which the axis recognises. They belong
+to one bundle, and replace the credentials of an earlier enrollment only after approval.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ from axis.trust.token import open_token_key, signer_of_token
 
 
 class Bundle(msgspec.Struct, frozen=True, kw_only=True):
-    """The enrolment file that the axis operator gives to an office."""
+    """The enrollment file that the axis operator gives to an office."""
 
     url: str
     office: str
@@ -62,7 +62,7 @@ class Bundle(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Standing(msgspec.Struct, frozen=True):
-    """What the axis answers."""
+    """The response of the axis to an enrollment or renewal request."""
 
     state: str
     fingerprint: str = ""
@@ -79,7 +79,7 @@ class Own:
 
 
 def read_bundle(path: Path) -> Bundle:
-    """Read an enrolment bundle.
+    """Read an enrollment bundle from a file.
 
     Raises:
         AxisError: ``agent.bundle``: it is invalid.
@@ -93,7 +93,7 @@ def read_bundle(path: Path) -> Bundle:
 
 
 def enroll(home: Path, bundle: Bundle, *, own: Own | None = None, lang: Lang = "vi") -> Places:
-    """Request enrolment, and create all files that the folder needs.
+    """Request enrollment, and create the agent's credentials and settings once approved.
 
     Raises:
         AxisError: ``agent.enrolled``: the folder is already enrolled.
@@ -115,21 +115,21 @@ def enroll(home: Path, bundle: Bundle, *, own: Own | None = None, lang: Lang = "
     token = own_token(keys / ("token" if is_repeated else f"{pending}.token"))
     current_key = keys / "office.key"
     key_file = keys / f"{pending}.key" if (keys / "office.pem").exists() else current_key
-    # 2. Send the request. The same call repeats it and later gets the credentials.
+    # 2. Send the request. Repeating it after approval returns the credentials.
     try:
-        standing = _request_approval(places, bundle, own or key_file, token, lang)
+        status = _request_approval(places, bundle, own or key_file, token, lang)
     except ProblemError as error:
         if error.code != "enrollment.used" or own is not None or not current_key.exists():
             raise
-        key_file = current_key  # this may be the bundle with which the folder got that key
-        standing = _request_approval(places, bundle, key_file, token, lang)
-    # 3. Write the folder's files. The settings come last and complete the enrolment.
+        key_file = current_key  # the current key may have been enrolled with this bundle
+        status = _request_approval(places, bundle, key_file, token, lang)
+    # 3. Write the folder's files. The settings come last and complete the enrollment.
     if own is None and key_file != current_key:
         replace_private(current_key, key_file.read_bytes())
     replace_private(keys / "token", token.encode())
     keep(last_bundle, bundle_id.encode())
-    remove(keys / "token.next")  # of a renewal under the earlier enrolment
-    _write_folder(places, bundle, standing, own)
+    remove(keys / "token.next")  # left by a renewal under the earlier enrollment
+    _write_folder(places, bundle, status, own)
     for path in keys.glob("pending-*"):
         remove(path)
     places.prepare()
@@ -139,23 +139,25 @@ def enroll(home: Path, bundle: Bundle, *, own: Own | None = None, lang: Lang = "
 def _request_approval(
     places: Places, bundle: Bundle, identity: Own | Path, token: str, lang: Lang
 ) -> Standing:
-    """Return the approval of an existing certificate, or of a key file that is made if missing.
+    """Send the enrollment request and return the response if it is approved.
+
+    The identity is either an existing certificate or a key file, which is created if it is missing.
 
     Raises:
         WaitsForApprovalError: the request is not approved yet.
     """
     if isinstance(identity, Path):
         key = _own_key(identity)
-        asking = _asking_for_certificate(key, bundle, token)
+        payload = _asking_for_certificate(key, bundle, token)
         spki = key.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
     else:
         signer = _signer_of(identity, places)
-        asking = asking_with_certificate(bundle.code, signer, token)
+        payload = asking_with_certificate(bundle.code, signer, token)
         spki = signer.certificate.key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
-    standing = ask(bundle.url, asking, ca=bundle.ca, lang=lang)
-    if not standing.certificate:
-        raise WaitsForApprovalError(fingerprint=standing.fingerprint or fingerprint_of(spki))
-    return standing
+    status = ask(bundle.url, payload, ca=bundle.ca, lang=lang)
+    if not status.certificate:
+        raise WaitsForApprovalError(fingerprint=status.fingerprint or fingerprint_of(spki))
+    return status
 
 
 def _own_key(path: Path) -> PrivateKey:
@@ -165,15 +167,15 @@ def _own_key(path: Path) -> PrivateKey:
 
 
 def own_token(path: Path) -> str:
-    """Return the token in a file; make one if there is none that the office has made itself.
+    """Load the locally generated API token from a file, or create and save a new one.
 
-    It is on the disk before the axis hears of it, so that no answer that is lost makes it useless.
+    The token is saved before the axis learns of it, so a lost response cannot make it unusable.
     """
     if path.exists():
         text = path.read_text(encoding="utf-8").strip()
         with suppress(AxisError):
-            kept = parse_token(text)
-            if kept.id == id_of(kept.digest):
+            parsed = parse_token(text)
+            if parsed.id == id_of(parsed.digest):
                 return text
     text = mint().text
     replace_private(path, text.encode())
@@ -189,11 +191,11 @@ def _asking_for_certificate(key: PrivateKey, bundle: Bundle, token: str) -> dict
         ]
     )
     builder = x509.CertificateSigningRequestBuilder().subject_name(name)
-    made = builder.sign(
+    csr = builder.sign(
         key, None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256()
     )
     return _asking(bundle.code, _UncertifiedKey(key), token) | {
-        "request": made.public_bytes(Encoding.PEM).decode()
+        "request": csr.public_bytes(Encoding.PEM).decode()
     }
 
 
@@ -243,7 +245,7 @@ def _signer_of(credentials: Own, places: Places) -> Signer:
 
 
 def asking_with_certificate(code: str, signer: Signer, token: str) -> dict[str, str]:
-    """Return the request of an office that has a certificate.
+    """Build the enrollment request of an office that already has a certificate.
 
     Args:
         code: the one-time code, or the token in use.
@@ -267,8 +269,8 @@ def _asking(code: str, signer: Signer | _UncertifiedKey, token: str) -> dict[str
     }
 
 
-def ask(url: str, asking: dict[str, str], *, ca: str, lang: Lang) -> Standing:
-    """Send a request to the axis, and return how it stands.
+def ask(url: str, payload: dict[str, str], *, ca: str, lang: Lang) -> Standing:
+    """Send an enrollment request to the axis and return its status.
 
     Raises:
         ProblemError: the axis refused it.
@@ -286,7 +288,7 @@ def ask(url: str, asking: dict[str, str], *, ca: str, lang: Lang) -> Standing:
         with httpx.Client(**options, timeout=setup.timeout(0)) as http:
             for attempt in Retrying(**retries(setup, Request(method="POST", path="/enroll"))):
                 with attempt:
-                    response = http.post("/enroll", content=json.dumps(asking))
+                    response = http.post("/enroll", content=json.dumps(payload))
     except httpx.TransportError as error:
         raise UnreachableError(url=url, reason=str(error)) from error
     if response.status_code not in (200, 202):
@@ -298,7 +300,7 @@ def ask(url: str, asking: dict[str, str], *, ca: str, lang: Lang) -> Standing:
 
 
 def _write_folder(
-    places: Places, bundle: Bundle, standing: Standing, credentials: Own | None
+    places: Places, bundle: Bundle, status: Standing, credentials: Own | None
 ) -> None:
     home = places.home
     for name, texts in (("anchors", bundle.anchors), ("intermediates", bundle.intermediates)):
@@ -310,7 +312,7 @@ def _write_folder(
     keep(home / "trust/axis.vkey", f"{bundle.log_key}\n".encode())
     if bundle.ca:
         keep(home / "trust/ca.pem", bundle.ca.encode())
-    keep(home / "keys/office.pem", standing.certificate.encode())
+    keep(home / "keys/office.pem", status.certificate.encode())
     defaults = AgentSettings(url=bundle.url, office=bundle.office)
     settings: dict[str, object] = {
         "url": bundle.url,

@@ -1,4 +1,7 @@
-"""Errors of the agent; the office's staff read their texts in ``rejected``."""
+"""Errors raised by the office agent.
+
+The office staff read their messages in the ``rejected`` folder.
+"""
 
 from __future__ import annotations
 
@@ -6,6 +9,6 @@ from axis.errors import AxisError
 
 
 class WaitsForApprovalError(AxisError):
-    """The axis has the request and nobody has approved it yet."""
+    """The enrollment request was received but has not been approved yet."""
 
     code = "agent.waits"

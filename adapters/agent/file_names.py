@@ -1,6 +1,7 @@
-"""Turns file names from senders into names that are safe on every disk and never a path.
+"""Sanitize file names from senders so that they are safe on every file system.
 
-Letters are kept; only characters that could mislead a file system, a shell or a reader are removed.
+A sanitized name is never a path. Letters are kept. Only characters that could mislead a file
+system, a shell or a reader are removed.
 """
 
 from __future__ import annotations
@@ -20,12 +21,12 @@ MOST_BYTES: Final = 180  #: file systems allow 255; leaves room for additions
 #: Unicode categories to remove: control, format, surrogate, private use, unassigned.
 _INVISIBLE: Final = frozenset({"Cc", "Cf", "Cs", "Co", "Cn"})
 _SPACES: Final = re.compile(r"\s+")
-#: Names of devices on Windows, whatever follows their first dot.
+#: Reserved device names on Windows, regardless of the extension.
 _DEVICES: Final = frozenset(
     {"con", "prn", "aux", "nul", "conin$", "conout$"}
     | {port + digit for port in ("com", "lpt") for digit in "0123456789¹²³"}
 )
-#: Endings of files that run when they are opened; an appended character makes them harmless.
+#: Extensions of files that run when opened. An appended character makes them harmless.
 _EXECUTABLE: Final = frozenset(
     {"appinstaller", "application", "appref-ms", "bat", "chm", "cmd", "com", "cpl", "desktop"}
     | {"diagcab", "exe", "gadget", "hta", "inf", "ins", "iso", "img", "isp", "jar", "jnlp", "js"}
@@ -38,13 +39,14 @@ _EXECUTABLE: Final = frozenset(
 def safe_name(
     name: str | None, *, otherwise: str, taken: Collection[str] = (), most: int = MOST_LETTERS
 ) -> str:
-    """Return a safe file name for one folder, on Linux and on Windows.
+    """Return a file name that is safe on Linux and Windows and unique in its folder.
 
     Args:
         name: the name that the sender signed.
         otherwise: the name to use if nothing is left.
-        taken: names in the folder; ``(2)`` etc. is added to a name that equals one on some disk.
-        most: letters before the ending.
+        taken: existing names in the folder. ``(2)`` etc. is added if the name would collide with
+            one of them on any file system.
+        most: maximum number of characters before the extension.
     """
     last = re.split(r"[/\\]", name or "")[-1]
     clean = sanitize_filename(visible_name(last), platform="universal")
@@ -56,7 +58,7 @@ def safe_name(
     number = 1
     while True:
         count, ending = f" ({number})" if number > 1 else "", f".{suffix}" if suffix else ""
-        # Last, because shortening a name can turn it into one that means something.
+        # Do this last, because truncation can produce a device name or executable extension.
         candidate = _harmless(_fit(stem, count, ending, most, MOST_BYTES))
         if len(candidate.encode()) > MOST_BYTES:
             candidate = _harmless(_fit(stem, count, ending, most, MOST_BYTES - 2))
@@ -66,14 +68,14 @@ def safe_name(
 
 
 def format_day(instant: object) -> str:
-    """Return the day in Vietnam of an ISO 8601 instant, with which the name of a folder begins."""
+    """Return the date in Vietnam of an ISO 8601 timestamp, as a folder name prefix."""
     if not instant:
         return ""
     return datetime.fromisoformat(str(instant)).astimezone(VIETNAM).date().isoformat()
 
 
 def visible_name(name: str) -> str:
-    """Return a name as people see it: composed letters, nothing invisible, single spaces."""
+    """Normalize a name to NFC, remove invisible characters and collapse whitespace."""
     seen = "".join(
         " " if letter.isspace() else letter
         for letter in unicodedata.normalize("NFC", name)
@@ -89,7 +91,7 @@ def _fit(stem: str, count: str, ending: str, letters: int, size_bytes: int) -> s
 
 
 def _harmless(name: str) -> str:
-    """Return a name that is no device, and no file that runs when it is opened."""
+    """Alter a file name if it is a Windows device name or has an executable extension."""
     first, dot, rest = name.partition(".")
     if first.strip().lower() in _DEVICES:
         name = f"{first.strip()}_{dot}{rest}"
@@ -102,5 +104,5 @@ def _is_visible(letter: str) -> bool:
 
 
 def _comparable(name: str) -> str:
-    """Return the form in which a disk may compare names: without case and composition."""
+    """Return a case-folded, Unicode-normalized file name for collision checks."""
     return unicodedata.normalize("NFKC", name).casefold()

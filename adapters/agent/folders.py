@@ -21,58 +21,61 @@ Content: TypeAlias = bytes | Path | Callable[[IO[bytes]], None]
 
 _ON_WINDOWS: Final = not hasattr(os, "O_DIRECTORY")
 _SPOOL_BYTES: Final = 128 * 1024  #: free space that SQLite needs to open the spool
-_WINDOWS_PATH: Final = 259  #: most letters of a path that all programs on Windows open
+_WINDOWS_PATH: Final = 259  #: longest path that all Windows programs can open
 
 
 @dataclass(frozen=True, slots=True)
 class Places:
-    """Paths of the agent's folders; ``state`` is for the agent only."""
+    """The paths of the agent's folders.
+
+    The ``state`` folder is private to the agent.
+    """
 
     home: Path
 
     @property
     def outbox(self) -> Path:
-        """Files to send."""
+        """The folder for files to send."""
         return self.home / "outbox"
 
     @property
     def sent(self) -> Path:
-        """Accepted documents, with receipts."""
+        """The folder for accepted documents and their receipts."""
         return self.home / "sent"
 
     @property
     def rejected(self) -> Path:
-        """Refused documents, with the reason."""
+        """The folder for refused documents and the reasons for refusal."""
         return self.home / "rejected"
 
     @property
     def inbox(self) -> Path:
-        """Received documents."""
+        """The folder for received documents."""
         return self.home / "inbox"
 
     @property
     def suspect(self) -> Path:
-        """Received documents that failed verification."""
+        """The folder for received documents that failed verification."""
         return self.home / "suspect"
 
     @property
     def state(self) -> Path:
-        """The spool and related files."""
+        """The private folder for the spool database and related files."""
         return self.home / ".agent"
 
     @property
     def bytes(self) -> Path:
-        """Packages and attachments by SHA-256, while they are needed."""
+        """The folder for packages and attachments that are still needed, named by SHA-256."""
         return self.state / "bytes"
 
     @property
     def making(self) -> Path:
-        """Folders under construction; what a crash leaves here is deleted."""
+        """The staging folder for incomplete folders, which is cleaned up after a crash."""
         return self.state / "making"
 
     @property
     def most_letters(self) -> int:
-        """How long the names of a folder and of a file in it may be, without their endings."""
+        """The maximum length of a folder name or file name, excluding the extension."""
         if not _ON_WINDOWS:
             return MOST_LETTERS
         around = len(str(self.making)) + len("\\2026-01-01 ") + len("\\")
@@ -80,7 +83,10 @@ class Places:
         return max(16, min(MOST_LETTERS, (_WINDOWS_PATH - around - endings) // 2))
 
     def prepare(self) -> None:
-        """Create missing folders; only the owner reads the agent's own, and its group the rest."""
+        """Create the missing folders and restrict their permissions.
+
+        Only the owner can read the state folder. The owner's group can read the other folders.
+        """
         for folder in (self.outbox, self.sent, self.rejected, self.inbox, self.suspect):
             folder.mkdir(parents=True, exist_ok=True)
             close_to_all_but_group(folder)
@@ -89,7 +95,10 @@ class Places:
         self.making.mkdir(exist_ok=True)
 
     def remove_unfinished(self) -> None:
-        """Delete the folders that a crash left under construction; only while no agent runs."""
+        """Delete the incomplete folders left by a crash.
+
+        Call this only while no agent is running.
+        """
         shutil.rmtree(self.making, ignore_errors=True)
         self.making.mkdir(exist_ok=True)
 
@@ -108,43 +117,43 @@ class Places:
 
 
 def keep(path: Path, data: bytes) -> None:
-    """Write a file atomically: after a power cut it has the new or the old content."""
-    part = path.with_name(f".{path.name}.part")
+    """Write a file atomically, so that a power cut leaves the old or the new content."""
+    temporary = path.with_name(f".{path.name}.part")
     try:
-        with part.open("wb") as file:
+        with temporary.open("wb") as file:
             file.write(data)
             file.flush()
             os.fsync(file.fileno())
-        part.replace(path)
+        temporary.replace(path)
     finally:
-        part.unlink(missing_ok=True)  # a full disk gets its room back
+        temporary.unlink(missing_ok=True)  # free the space if the disk is full
     sync_folder(path.parent)
 
 
 def lay(folder: Path, files: Mapping[str, Content], *, making: Path) -> None:
-    """Create a folder with files atomically; an existing folder stays unchanged.
+    """Create a folder with its files atomically, unless the folder already exists.
 
     Args:
         folder: the folder to create.
         files: content by name; for a path, the file is copied.
-        making: folder for construction, on the same disk.
+        making: the staging folder, which must be on the same file system.
     """
     if folder.exists():
         return
-    made = making / folder.name
-    shutil.rmtree(made, ignore_errors=True)
-    made.mkdir(parents=True)
+    staged = making / folder.name
+    shutil.rmtree(staged, ignore_errors=True)
+    staged.mkdir(parents=True)
     try:
         for name, content in files.items():
-            with (made / name).open("wb") as file:
+            with (staged / name).open("wb") as file:
                 _write(content, file)
                 file.flush()
                 os.fsync(file.fileno())
     except BaseException:
-        shutil.rmtree(made, ignore_errors=True)  # a full disk gets its room back
+        shutil.rmtree(staged, ignore_errors=True)  # free the space if the disk is full
         raise
-    sync_folder(made)
-    made.rename(folder)
+    sync_folder(staged)
+    staged.rename(folder)
     sync_folder(folder.parent)
 
 
@@ -159,7 +168,7 @@ def _write(content: Content, file: IO[bytes]) -> None:
 
 
 def remove(path: Path) -> None:
-    """Remove a file or folder; an absent one is no error."""
+    """Remove a file or folder if it exists."""
     if path.is_dir():
         shutil.rmtree(path, ignore_errors=True)
     else:
@@ -169,8 +178,8 @@ def remove(path: Path) -> None:
 
 
 def sync_folder(folder: Path) -> None:
-    """Make the names in a folder durable."""
-    if _ON_WINDOWS:  # folders are not opened there
+    """Flush the entries of a folder to disk."""
+    if _ON_WINDOWS:  # Windows cannot open a folder for fsync
         return
     handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
@@ -180,7 +189,7 @@ def sync_folder(folder: Path) -> None:
 
 
 def free_name(folder: Path, name: str) -> str:
-    """Return the name, with a number added if it is taken."""
+    """Return a name that is unused in a folder, adding a number if necessary."""
     number, candidate = 1, name
     while (folder / candidate).exists():
         number += 1

@@ -1,4 +1,4 @@
-"""Writes a note beside each file in ``outbox`` that is not sent, and removes it afterwards.
+"""Maintain the note files that explain why a file in ``outbox`` has not been sent.
 
 The note about a document without a form is itself a form: when staff have filled it in and saved
 it, the document is sent with it.
@@ -17,19 +17,19 @@ from axis.formats.forms import read_bytes
 
 log = logging.getLogger(__name__)
 
-#: The ending of a note's name.
+#: The suffix of a note's file name.
 NOTE: Final = ".chua-gui.txt"
-#: File systems allow 255 bytes for a name; a file being written has six more.
+#: File systems allow 255 bytes for a name. The temporary name adds six bytes.
 _MOST_BYTES: Final = 249 - len(NOTE)
 #: A line of a form that has not been filled in.
 _OPEN: Final = re.compile(rb'^\s*(\w+) *= *\[? *"\s*"', re.MULTILINE)
-#: Number and notation in one line, as they stand on the document; then the other may be empty.
+#: Number and notation in one field, as printed on the document. The other field may be empty.
 _SIGN: Final = re.compile(rb'^\s*(?:number|notation) *= *"[^"\n]*\d[^"\n]*/', re.MULTILINE)
 _QUESTION: Final = b"recipients"
 
 
 def is_note(path: Path) -> bool:
-    """Return whether a file is a note; one that is filled in completely is a form."""
+    """Return whether a file is an agent's note, as opposed to a completely filled-in form."""
     if not path.name.lower().endswith(NOTE):
         return False
     data = _read(path)
@@ -40,11 +40,13 @@ def is_note(path: Path) -> bool:
 
 
 def show_notes(outbox: Path, notes: Mapping[str, bytes | None]) -> None:
-    """Make the notes in a folder the given ones; what staff have begun to fill in stays.
+    """Write the given notes to the outbox and remove all other notes.
+
+    A note that staff have begun to fill in is not overwritten.
 
     Args:
         outbox: the folder.
-        notes: the text by the name of the document; None: an existing note stays as it is.
+        notes: the text for each document name. None leaves an existing note unchanged.
     """
     wanted = {_free_name(outbox, name, text): text for name, text in notes.items()}
     for name, text in wanted.items():
@@ -55,7 +57,7 @@ def show_notes(outbox: Path, notes: Mapping[str, bytes | None]) -> None:
 
 
 def _free_name(outbox: Path, name: str, text: bytes | None) -> str:
-    """Return the name of a note; a form that staff have filled in keeps its own."""
+    """Return a file name for a note that does not overwrite a filled-in form."""
     path = outbox / _note_name(name)
     is_form = text is not None and path.exists() and not is_note(path)
     return _note_name(f"{name} (2)") if is_form else path.name
@@ -78,12 +80,12 @@ def _remove_others(outbox: Path, wanted: Collection[str]) -> None:
         if path.name not in wanted and is_note(path):
             try:
                 remove(path)
-            except OSError as error:  # somebody reads it
+            except OSError as error:  # the file may be open in another program
                 log.warning("a note cannot be removed now", extra={"why": error.strerror})
 
 
 def _read(path: Path) -> bytes:
-    """Return a small text without the zeros of UTF-16."""
+    """Read a small text file, removing the zero bytes of UTF-16."""
     try:
         return read_bytes(path).replace(b"\0", b"")
     except OSError:

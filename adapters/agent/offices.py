@@ -36,7 +36,7 @@ _PSEUDO: Final = "W00"
 
 
 class OfficeList:
-    """The copy, in its own file; if the file is lost, it is fetched again."""
+    """A local SQLite copy of the office directory, fetched again if the file is lost."""
 
     def __init__(self, path: Path, *, fresh_s: float) -> None:
         self._path = path
@@ -46,11 +46,13 @@ class OfficeList:
 
     @property
     def is_old(self) -> bool:
-        """Whether it is time to fetch changes."""
+        """Whether the local copy is stale and due for a refresh."""
         return time.monotonic() - self._looked_at > self._fresh_s
 
     def refresh(self, client: Client) -> None:
-        """Fetch changes if the copy is old; offline the copy stays as it is.
+        """Fetch directory changes if the local copy is stale.
+
+        If the axis is unreachable, the existing copy stays in use.
 
         Raises:
             AxisError: there is no copy yet, and it cannot be fetched now.
@@ -127,7 +129,7 @@ Rows = Iterator[dict[str, Any]]
 
 
 def agencies(entries: Iterator[tuple[Entry, str]]) -> Rows:
-    """Yield every addressable office in the VXP API's form."""
+    """Yield every addressable office in the VXP API's agency format."""
     for entry, parent_id in entries:
         if _is_addressable(entry):
             others = [code for code in entry.codes if code != entry.code]
@@ -137,7 +139,7 @@ def agencies(entries: Iterator[tuple[Entry, str]]) -> Rows:
 
 
 def agencies_qd20(entries: Iterator[tuple[Entry, str]], level: int | None) -> Rows:
-    """Yield the offices with a code of QĐ 20/2020, of one level or of all."""
+    """Yield the offices that have a Decision 20/2020 code, optionally of one level only."""
     for entry, _ in entries:
         if not _is_addressable(entry):
             continue
@@ -147,7 +149,7 @@ def agencies_qd20(entries: Iterator[tuple[Entry, str]], level: int | None) -> Ro
 
 
 def units(entries: Iterator[tuple[Entry, str]]) -> Rows:
-    """Yield every office, with closed ones marked."""
+    """Yield every office in the VXP API's unit format, marking closed offices as deleted."""
     for entry, parent_id in entries:
         if _PSEUDO in entry.code:
             continue
@@ -163,8 +165,8 @@ def units(entries: Iterator[tuple[Entry, str]]) -> Rows:
 
 
 def _is_addressable(entry: Entry) -> bool:
-    works = entry.state in (State.ACTIVE.value, State.SUSPENDED.value)
-    return works and _PSEUDO not in entry.code
+    is_open = entry.state in (State.ACTIVE.value, State.SUSPENDED.value)
+    return is_open and _PSEUDO not in entry.code
 
 
 def _of_scheme(codes: list[str], scheme: Scheme) -> str:

@@ -1,13 +1,13 @@
-"""Groups the files in ``outbox`` into packages and forms, and detects when they are complete.
+"""Group the files in ``outbox`` into packages and forms, and detect when they are complete.
 
 - ``name.edxml`` (or ``.xml``) is a package.
-- ``name.toml`` (or ``.json``) is a form; other files of the same name are its attachments. Names
-  are the same if a person takes them for the same: see :func:`_names`.
-- A folder contains either a package with separate attachments, or a form with attachments, also in
-  subfolders. A folder without either belongs to the form of its name beside it.
+- ``name.toml`` (or ``.json``) is a form, and other files of the same name are its attachments.
+  Names are matched loosely, as a person would match them. See :func:`_names`.
+- A folder contains either a package with detached attachments, or a form with attachments, which
+  may be in subfolders. A folder without either belongs to the form of the same name next to it.
 
-A file is complete when it has not changed between two scans and has its end. What cannot be sent as
-it lies there is held, with the reason.
+A file is complete when it has not changed between two scans and is not truncated. Files that cannot
+be sent in their current state are reported as blocked, with the reason.
 """
 
 from __future__ import annotations
@@ -33,17 +33,17 @@ PACKAGES: Final = frozenset({".edxml", ".xml"})
 FORMS: Final = frozenset({".toml", ".json"})
 #: How long (s) a form may wait for its attachment before an error is reported.
 FORM_WAITS_S: Final = 60.0
-#: How long (s) a file may lie unchanged before its note says what is missing.
+#: How long (s) a file may remain unchanged before a note reports the problem.
 NOTE_AFTER_S: Final = 20.0
-#: How long (s) a pair whose names differ waits for files whose names are equal.
+#: How long (s) a loosely matched form and file wait for a file with exactly the same name.
 _SIMILAR_WAITS_S: Final = 10.0
 
-#: Files that systems and programs make by themselves.
+#: Files that operating systems and programs create automatically.
 _BY_SYSTEMS: Final = frozenset(
     {"thumbs.db", "ehthumbs.db", "desktop.ini", "__macosx", "icon\r", "@eadir", "#recycle"}
     | {"$recycle.bin", "system volume information"}
 )
-#: What the agent puts into the folders of ``sent``, ``rejected`` and ``inbox``.
+#: Names of the files that the agent writes in ``sent``, ``rejected`` and ``inbox``.
 _TEXTS_BY_AGENT: Final = re.compile(
     r"(?:ly-do|ket-qua|thong-tin)\.txt|trang-thai-[\w.-]+\.(?:txt|edxml)"
     r"|bien-nhan-\d+-[\w-]+\.tlog-proof"
@@ -51,7 +51,7 @@ _TEXTS_BY_AGENT: Final = re.compile(
 #: The package in a document's folder in ``sent``.
 SENT_PACKAGE: Final = "goi-tin-da-ky.edxml"
 _PACKAGES_BY_AGENT: Final = ("goi-tin.edxml", SENT_PACKAGE)
-#: What programs add to a name when they sign, copy, download or convert a file.
+#: Suffixes that programs add to a name when they sign, copy, download or convert a file.
 _ADDED: Final = re.compile(
     r"[\s._-]*(?:\(\d{1,2}\)"
     r"|[\s._(\[-](?:signed|approved|(?:đã[\s_-]?)?ký[\s_-]?số|đã[\s_-]?ký"
@@ -72,23 +72,23 @@ _HEAD: Final = 64 * 1024
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Drop:
-    """Files that form one package or one form."""
+    """A group of outbox files that make up one package or one form with attachments."""
 
     name: str
     paths: tuple[Path, ...]  #: all files
     package: Path | None = None
     form: Path | None = None
-    others: tuple[Path, ...] = ()  #: attachments, inside the package or separate
+    others: tuple[Path, ...] = ()  #: attachments, inline or detached
     folder: Path | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Held:
-    """Files that cannot be sent as they are now."""
+    """A group of outbox files that cannot be sent in their current state."""
 
     name: str
     error: AxisError
-    is_due: bool  #: they have been so for long enough to tell the staff
+    is_due: bool  #: blocked for long enough to notify the staff
 
 
 class _Kind(Enum):
@@ -113,12 +113,12 @@ class _Group:
     name: str
     paths: list[Path]
     folder: Path | None = None
-    is_similar: bool = False  #: some names are not equal
-    doubt: AxisError | None = None  #: it may belong with another group, which staff must decide
+    is_similar: bool = False  #: some names match only loosely
+    doubt: AxisError | None = None  #: set if staff must decide which group a file belongs to
 
 
 class Looks:
-    """Scans a folder repeatedly and returns complete drops."""
+    """A scanner that finds the items in the outbox folder that are ready to send."""
 
     def __init__(self, outbox: Path, *, settle_s: float) -> None:
         self._outbox = outbox
@@ -126,15 +126,15 @@ class Looks:
         self._seen: dict[Path, _Seen] = {}
 
     def look(self, now: float, *, busy: Collection[Path]) -> tuple[list[Drop], list[Held]]:
-        """Return complete drops, and what is held, without files that are being processed.
+        """Scan the outbox and return the ready and the blocked items, skipping busy files.
 
         Args:
-            now: the time in seconds of any clock.
+            now: the current time in seconds, from any consistent clock.
             busy: the files that are being processed.
         """
         self._update(now)
-        drops: list[Drop] = []
-        held: list[Held] = []
+        items: list[Drop] = []
+        blocked: list[Held] = []
         kinds = {path: seen.kind for path, seen in self._seen.items()}
         for group in _groups(self._outbox, kinds):
             if any(path in busy for path in group.paths) or all(map(_is_report, group.paths)):
@@ -144,10 +144,10 @@ class Looks:
                 continue
             found = group.doubt or _drop(group, kinds)
             if isinstance(found, AxisError):
-                held.append(Held(name=group.name, error=found, is_due=age >= NOTE_AFTER_S))
+                blocked.append(Held(name=group.name, error=found, is_due=age >= NOTE_AFTER_S))
             elif age >= self._wait_s(group, found):
-                drops.append(found)
-        return drops, held
+                items.append(found)
+        return items, blocked
 
     def _update(self, now: float) -> None:
         found: dict[Path, _Seen] = {}
@@ -162,46 +162,49 @@ class Looks:
             found[path] = seen
         self._seen = found
 
-    def _wait_s(self, group: _Group, drop: Drop) -> float:
-        """Return how long a drop may still get other files; a status needs none."""
-        if drop.form is not None and not drop.others and b"status_code" not in _head(drop.form):
+    def _wait_s(self, group: _Group, item: Drop) -> float:
+        """Return how many seconds to wait for further files of an outbox item.
+
+        A status form needs no attachments and does not wait for any.
+        """
+        if item.form is not None and not item.others and b"status_code" not in _head(item.form):
             return max(FORM_WAITS_S, self._settle_s)
         return max(_SIMILAR_WAITS_S if group.is_similar else 0.0, self._settle_s)
 
 
 def _drop(group: _Group, kinds: Mapping[Path, _Kind]) -> Drop | AxisError:
-    """Return a group as a drop, or why it cannot be sent."""
+    """Convert a file group to an outbox item, or return the error that blocks it."""
     given = _given(group.paths)
-    leads = _leads(given, kinds)
-    others = tuple(path for path in given if path not in leads)
-    is_package = bool(leads) and kinds[leads[0]] in (_Kind.PACKAGE, _Kind.MAYBE_PACKAGE)
-    # A package that is not whole is refused by its XML.
+    main_files = _leads(given, kinds)
+    others = tuple(path for path in given if path not in main_files)
+    is_package = bool(main_files) and kinds[main_files[0]] in (_Kind.PACKAGE, _Kind.MAYBE_PACKAGE)
+    # A truncated package is refused later, when its XML is parsed.
     for path in others if is_package else group.paths:
-        flaw = flaw_of(path)
-        if flaw is not None:
-            return flaw
-    if not leads:
+        problem = flaw_of(path)
+        if problem is not None:
+            return problem
+    if not main_files:
         return AxisError(
             "agent.no-form", name=_listed(others) or group.name, note=group.name + NOTE
         )
-    beside = [path for path in others if path.parent == leads[0].parent]
-    alike = _alike(beside) if group.folder is None else []
-    if len(leads) > 1 or alike:
-        return AxisError("agent.several", names=_listed(leads if len(leads) > 1 else alike))
+    beside = [path for path in others if path.parent == main_files[0].parent]
+    ambiguous = _alike(beside) if group.folder is None else []
+    if len(main_files) > 1 or ambiguous:
+        return AxisError("agent.several", names=_listed(main_files if len(main_files) > 1 else ambiguous))
     return Drop(
         name=group.name,
         paths=tuple(group.paths),
-        package=leads[0] if is_package else None,
-        form=None if is_package else leads[0],
+        package=main_files[0] if is_package else None,
+        form=None if is_package else main_files[0],
         others=others,
         folder=group.folder,
     )
 
 
 def _given(paths: Sequence[Path]) -> Sequence[Path]:
-    """Return files without those that the agent wrote, which come when a whole folder is copied.
+    """Exclude the files generated by the agent, which appear when staff copy a folder.
 
-    Where there is nothing else, a package is what is meant.
+    If no other file remains, all files are returned, because the package itself is to be sent.
     """
     return [path for path in paths if not is_by_agent(path)] or paths
 
@@ -217,7 +220,7 @@ def _is_report(path: Path) -> bool:
 
 
 def _leads(paths: Collection[Path], kinds: Mapping[Path, _Kind]) -> list[Path]:
-    """Return the package or form among files; more than one if it is unclear which."""
+    """Return the package or form among the files, or several candidates if ambiguous."""
     for kind in (_Kind.PACKAGE, _Kind.FORM):
         if found := [path for path in paths if kinds[path] is kind]:
             return found
@@ -228,7 +231,10 @@ def _leads(paths: Collection[Path], kinds: Mapping[Path, _Kind]) -> list[Path]:
 
 
 def _alike(paths: Iterable[Path]) -> list[Path]:
-    """Return files of one type, such as a document and its signed copy; only one can be meant."""
+    """Return files that share an extension, such as a document and its signed copy.
+
+    Such files are ambiguous, because only one of them can be the intended attachment.
+    """
     by_type = defaultdict(list)
     for path in paths:
         by_type[path.suffix.lower()].append(path)
@@ -241,8 +247,8 @@ def _listed(paths: Collection[Path]) -> str:
 
 
 def _groups(outbox: Path, kinds: Mapping[Path, _Kind]) -> Iterator[_Group]:
-    """Yield the files that belong together."""
-    entries: dict[Path, list[Path]] = defaultdict(list)  # files by their place in the folder
+    """Group the outbox files by name or by folder."""
+    entries: dict[Path, list[Path]] = defaultdict(list)  # files by top-level entry of the outbox
     for path in kinds:
         entries[outbox / path.relative_to(outbox).parts[0]].append(path)
     forms: dict[str, _Group] = {}
@@ -260,58 +266,58 @@ def _groups(outbox: Path, kinds: Mapping[Path, _Kind]) -> Iterator[_Group]:
     for path in [path for path in beside if kinds.get(path) is _Kind.MAYBE_FORM]:
         if _names(path)[0] not in forms:
             forms[_names(path)[0]] = _Group(name=_stem(path), paths=beside.pop(path))
-    # Each name of a form, with how much was taken off it.
+    # Each name variant of a form, with the number of affixes that were removed.
     known: dict[str, list[tuple[int, _Group]]] = defaultdict(list)
     for group in forms.values():
-        for taken_off, name in enumerate(_names(group.paths[0])):
-            known[name].append((taken_off, group))
-    without: dict[str, _Group] = {}
+        for removed_count, name in enumerate(_names(group.paths[0])):
+            known[name].append((removed_count, group))
+    unmatched: dict[str, _Group] = {}
     for path, files in beside.items():
         names = _names(path)
         found = [
-            (more + taken_off, group)
+            (more + removed_count, group)
             for more, name in enumerate(names)
-            for taken_off, group in known.get(name, ())
+            for removed_count, group in known.get(name, ())
         ]
-        least = min((difference for difference, _ in found), default=0)
-        nearest = [group for difference, group in found if difference == least]
+        min_difference = min((difference for difference, _ in found), default=0)
+        nearest = [group for difference, group in found if difference == min_difference]
         if len(nearest) == 1:
             nearest[0].paths += files
-            nearest[0].is_similar |= least > 0
+            nearest[0].is_similar |= min_difference > 0
         else:
-            without.setdefault(names[0], _Group(name=_stem(path), paths=[])).paths += files
-    _add_by_letters(forms.values(), without)
-    _mark_related(forms.values(), without.values())
+            unmatched.setdefault(names[0], _Group(name=_stem(path), paths=[])).paths += files
+    _add_by_letters(forms.values(), unmatched)
+    _mark_related(forms.values(), unmatched.values())
     yield from forms.values()
-    yield from without.values()
+    yield from unmatched.values()
 
 
-def _add_by_letters(forms: Iterable[_Group], without: dict[str, _Group]) -> None:
-    """Give a form without files those whose name differs from its own in marks and signs only."""
+def _add_by_letters(forms: Iterable[_Group], unmatched: dict[str, _Group]) -> None:
+    """Match forms that have no attachments to files, ignoring diacritics and punctuation."""
 
     def letters(group: _Group) -> str:
         name = _names(group.paths[0])[-1]
         return fold(name) or name
 
     by_letters = defaultdict(list)
-    for name, group in without.items():
+    for name, group in unmatched.items():
         by_letters[letters(group)].append(name)
     for form in forms:
         names = by_letters.get(letters(form), []) if len(form.paths) == 1 else []
-        if len(names) == 1 and names[0] in without:
-            form.paths += without.pop(names[0]).paths
+        if len(names) == 1 and names[0] in unmatched:
+            form.paths += unmatched.pop(names[0]).paths
             form.is_similar = True
 
 
-def _mark_related(forms: Iterable[_Group], without: Iterable[_Group]) -> None:
-    """Hold a form while a file without a form has the form's name with an unknown addition.
+def _mark_related(forms: Iterable[_Group], unmatched: Iterable[_Group]) -> None:
+    """Block a form while an unmatched file has the form's name plus unknown extra text.
 
-    The file may be the signed copy or an annex, without which the letter must not leave. It may
-    also be another letter, which must not go to this form's recipients.
+    The file may be the signed copy or an annex, without which the document must not be sent. It may
+    also be another document, which must not go to this form's recipients.
     """
     loose = [
         (_split_words(group.name), group)
-        for group in without
+        for group in unmatched
         if not all(map(is_by_agent, group.paths))
     ]
     for form in forms if loose else ():
@@ -333,7 +339,7 @@ def _mark_related(forms: Iterable[_Group], without: Iterable[_Group]) -> None:
 
 
 def _cut_additions(form: _Group) -> str:
-    """Return the name of a form as it is written, unless a program has added something to it."""
+    """Return the name of a form without the affixes that programs add, such as "(1)"."""
     names = _names(form.paths[0])
     return form.name if len(names) == 1 else names[-1]
 
@@ -344,7 +350,7 @@ def _split_words(name: str) -> str:
 
 
 def _names(path: Path) -> list[str]:
-    """Return the names by which a person may know a file, the fullest first.
+    """Return the normalized variants of a file name, longest first.
 
     Letter case, Unicode form and spaces make no difference. ``Tờ khai.signed (1)`` is also known as
     ``tờ khai.signed`` and ``tờ khai``.
@@ -359,7 +365,10 @@ def _names(path: Path) -> list[str]:
 
 
 def _stem(path: Path) -> str:
-    """Return a name without its ending; Windows hides the last one, so a form may have two."""
+    """Return a file name without its extension.
+
+    Windows hides the last extension, so a form may have two.
+    """
     if path.is_dir():
         return path.name
     stem = path.stem
@@ -392,7 +401,7 @@ def _kind(path: Path) -> _Kind:
 
 
 def _head(path: Path) -> bytes:
-    """Return the beginning of a text without the zeros of UTF-16."""
+    """Read the beginning of a text file, removing the zero bytes of UTF-16."""
     try:
         with path.open("rb") as file:
             return file.read(_HEAD).replace(b"\0", b"")
@@ -410,7 +419,7 @@ def _files(folder: Path) -> Iterator[Path]:
 
 
 def _lying(outbox: Path) -> Iterator[Path]:
-    """Yield all files, and the folders in which there is none."""
+    """Yield all files in the outbox, and the top-level folders that contain no file."""
     for path in _entries(outbox):
         is_folder = path.is_dir() and not path.is_symlink()
         yield from (list(_files(path)) or [path]) if is_folder else [path]
@@ -424,12 +433,12 @@ def _entries(folder: Path) -> list[Path]:
 
 
 def count_entries(places: Places) -> dict[str, int]:
-    """Return how many files and folders of staff lie in each of the agent's folders."""
+    """Count the files and subfolders in each agent folder, except ignored files."""
     folders = (places.outbox, places.sent, places.rejected, places.inbox, places.suspect)
     return {folder.name: len(_entries(folder)) for folder in folders}
 
 
 def is_ignored(path: Path) -> bool:
-    """Return whether staff did not put a file there: it is a system's, an editor's or our note."""
+    """Return whether a file is a system file, an editor's temporary file or an agent's note."""
     name = path.name.lower()
     return name in _BY_SYSTEMS or name.startswith((".", "~")) or name.endswith("~") or is_note(path)

@@ -1,9 +1,10 @@
-"""Receives deliveries: from the mailbox into the spool and ``inbox``, then confirms them.
+"""Fetch deliveries from the mailbox into the spool and ``inbox``, then confirm them.
 
 1. Record the mailbox's deliveries in the spool.
-2. Fetch, verify and save each package; one that fails goes to ``suspect``, unconfirmed.
+2. Fetch, verify and save each package. A package that fails goes to ``suspect`` and is not
+   confirmed.
 3. Create the document's folder in ``inbox``, under a name that was recorded before.
-4. Confirm the delivery; this ends the axis's part.
+4. Confirm the delivery, which ends the responsibility of the axis.
 5. Fetch and verify receipts, save them in the folder, and report 01 (arrived).
 
 If a local eOffice receives by VXP, step 4 waits for its answer: ``done`` confirms, ``fail``
@@ -48,14 +49,14 @@ log = logging.getLogger(__name__)
 TAKING = ("known", "kept", "shown")
 ENDING = ("agreed", "declined", "confirmed")
 _FAILED: Final = "updateStatus fail"
-#: Codes for deliveries that cannot be fetched: recalled, refused, expired, set aside, redirected.
+#: Error codes of deliveries that were recalled, refused, expired, set aside or redirected.
 #: Only the axis's own codes count; a 404 from a proxy proves nothing.
 _ENDED: Final = frozenset(
     {"delivery.over", "delivery.purged", "delivery.transition", "delivery.unknown"}
 )
-#: The new state of a delivery that the axis offers again, by its state here. If it is done here,
-#: the axis has no confirmation; if it could not be fetched, it was released since; if verification
-#: failed, it may succeed now, with other settings or authorities.
+#: Maps the local state of a delivery to its new state when the axis offers it again. If it is done
+#: locally, the axis missed the confirmation. If it could not be fetched, it has since been
+#: released. If verification failed, it may succeed now with other settings or authorities.
 _OFFERED: Final[Mapping[str | None, DeliveryState]] = {
     None: "known",
     "gone": "known",
@@ -67,7 +68,7 @@ _OFFERED: Final[Mapping[str | None, DeliveryState]] = {
 
 
 class Receiver:
-    """Receives deliveries; runs in one thread."""
+    """The agent's single-threaded worker that receives deliveries."""
 
     def __init__(
         self,
@@ -79,7 +80,7 @@ class Receiver:
         *,
         offers: bool = False,
     ) -> None:
-        """Keep the arguments.
+        """Initialize the receiver.
 
         Args:
             settings: the agent's settings.
@@ -87,7 +88,8 @@ class Receiver:
             spool: a connection for this thread only.
             client: a client for this thread only.
             open_signer: returns the office's key.
-            offers: a local eOffice receives the deliveries; :meth:`settle` must be called too.
+            offers: whether a local eOffice receives the deliveries. If so, :meth:`settle` must be
+                called too.
         """
         self._settings = settings
         self._places = places
@@ -100,29 +102,29 @@ class Receiver:
         self._notes = AttachmentNotes(places, spool, client, settings.lang, keeps_summaries=offers)
 
     def round(self, *, wait_s: float = 0.0) -> int:
-        """Do all steps that are possible now; wait up to ``wait_s`` seconds for new deliveries."""
+        """Process all due deliveries, waiting up to ``wait_s`` seconds for new ones."""
         self._notes.refresh()
         wait_s = self._notes.limit_wait(wait_s)
-        moved = self._listen(0 if self._spool.due(Delivery, self._open, time.time()) else wait_s)
+        progressed = self._listen(0 if self._spool.due(Delivery, self._open, time.time()) else wait_s)
         if not self._offers:
             self._confirm_withdrawn()
         for delivery in self._spool.due(Delivery, self._open, time.time()):
-            moved += self._advance(delivery)
-        return moved
+            progressed += self._advance(delivery)
+        return progressed
 
     def settle(self) -> int:
-        """Confirm or refuse at the axis as the eOffice answered, and delete what is not needed."""
-        moved = 0
+        """Forward the eOffice's confirmations and refusals, and delete expired content."""
+        progressed = 0
         for delivery in self._spool.due(Delivery, ENDING, time.time()):
-            moved += self._advance(delivery)
+            progressed += self._advance(delivery)
         for delivery in self._spool.due(Delivery, ("stored",), time.time()):
             self._forget(delivery)
-        return moved
+        return progressed
 
     def _confirm_withdrawn(self) -> None:
         """Confirm deliveries that were offered to an eOffice that is no longer served.
 
-        They are in ``inbox``.
+        Their documents are already in ``inbox``.
         """
         for delivery in self._spool.due(Delivery, ("offered",), float("inf")):
             self._spool.put(replace(delivery, state="agreed"))
@@ -141,7 +143,7 @@ class Receiver:
             remove(self._places.bytes / digest)
 
     def _listen(self, wait_s: float) -> int:
-        """Step 1: record new deliveries."""
+        """Poll the mailbox and record new deliveries in the spool (step 1)."""
         page = self._client.run(mailbox(self._cursor, wait_s=wait_s, limit=100))
         new = 0
         with self._spool.together():
@@ -169,7 +171,7 @@ class Receiver:
             self._later(delivery, error)
         except AxisError as error:
             self._later(delivery, error)
-        except Exception as error:  # an error of one delivery; continue with the others
+        except Exception as error:  # one failed delivery must not stop the others
             log.exception("a delivery cannot be taken", extra={"id": delivery.id})
             self._later(delivery, self._places.explain_full_disk(error) or AxisError())
         else:
@@ -205,14 +207,17 @@ class Receiver:
             self._finish(delivery)
 
     def _fetch(self, delivery: Delivery) -> Received:
-        """Step 2. After a crash the package is fetched again, which is idempotent."""
+        """Fetch, verify and save the package of a delivery (step 2).
+
+        After a crash the package is fetched again, which is idempotent.
+        """
         announced = msgspec.convert(delivery.facts, ready(Announced), strict=False)
         received = self._client.fetch(announced, folder=self._places.bytes)
         keep(self._places.bytes / announced.sha256, received.body)
         return received
 
     def _show(self, delivery: Delivery, received: Received) -> Delivery:
-        """Step 3: create the folder in ``inbox``."""
+        """Create the folder of a received package in ``inbox`` (step 3)."""
         envelope, lang = received.envelope, self._settings.lang
         if isinstance(envelope, StatusEnvelope) and self._show_status(
             delivery, envelope, received.body
@@ -220,28 +225,29 @@ class Receiver:
             delivery = replace(delivery, state="shown", tries=0)
             self._spool.put(delivery)
             return delivery
-        ours: dict[str, Content] = {"goi-tin.edxml": received.body, "thong-tin.txt": b""}
-        taken = [*ours, *FILES]
+        generated: dict[str, Content] = {"goi-tin.edxml": received.body, "thong-tin.txt": b""}
+        taken = [*generated, *FILES]
         files: dict[str, Content] = {}
-        most = self._places.most_letters
+        max_length = self._places.most_letters
         about: dict[str, Any] = {}
         if isinstance(envelope, DocumentEnvelope):
-            files = unpack(received.body, envelope, received.parts, taken=taken, most=most)
+            files = unpack(received.body, envelope, received.parts, taken=taken, most=max_length)
             about = about_of(envelope, reporter=reporter_of(received))
         elif isinstance(envelope, Message):
-            files = unpack(received.body, envelope, received.parts, taken=taken, most=most)
-        ours["thong-tin.txt"] = staff_notes.came(
+            files = unpack(received.body, envelope, received.parts, taken=taken, most=max_length)
+        generated["thong-tin.txt"] = staff_notes.came(
             envelope, delivery.facts, received.signature, list(files), lang, received.instead
         ) + (self._notes.fetch_section(delivery.id) if files else b"")
         if delivery.target is None:
-            name = free_name(self._places.inbox, _folder_name(envelope, delivery.facts, most))
+            name = free_name(self._places.inbox, _folder_name(envelope, delivery.facts, max_length))
             delivery = replace(delivery, state="kept", target=name, about=about)
             self._spool.put(delivery)
         assert delivery.target is not None  # noqa: S101  set above
-        lay(self._places.inbox / delivery.target, ours | files, making=self._places.making)
-        for suspect in list(self._places.suspect.glob(f"* {delivery.id}")):  # it failed before
+        lay(self._places.inbox / delivery.target, generated | files, making=self._places.making)
+        # from an earlier failure
+        for suspect in list(self._places.suspect.glob(f"* {delivery.id}")):
             remove(suspect)
-        for part in received.parts.values():  # copied: a job of ours may need it too
+        for part in received.parts.values():  # already copied, but a send job may need it too
             if not self._spool.needs(part.name):
                 remove(part)
         delivery = replace(delivery, state="shown", tries=0)
@@ -249,7 +255,7 @@ class Receiver:
         return delivery
 
     def _show_status(self, delivery: Delivery, envelope: StatusEnvelope, body: bytes) -> bool:
-        """Save a status, as text and as signed, next to the sent document.
+        """Save a received status next to the sent document, as text and as signed package.
 
         Returns False if that document's folder is not here.
         """
@@ -265,7 +271,7 @@ class Receiver:
         return False
 
     def _finish(self, delivery: Delivery) -> None:
-        """Step 5: fetch receipts and report 01."""
+        """Save the receipts of a delivery and queue status 01, "arrived" (step 5)."""
         announced = msgspec.convert(delivery.facts, ready(Announced), strict=False)
         receipts = self._client.receipts(announced)
         folder = self._places.inbox / delivery.target if delivery.target else None
@@ -301,7 +307,7 @@ class Receiver:
             self._remove_bytes(delivery)
 
     def _set_aside(self, delivery: Delivery, error: AxisError) -> None:
-        """Save a package that failed verification in ``suspect``; it stays unconfirmed."""
+        """Record a failed verification in ``suspect`` and leave the delivery unconfirmed."""
         reason = told_of(error, self._settings.lang)
         name = _suspect_name(delivery)
         text = staff_notes.refused(reason, self._settings.lang, head="suspect")
@@ -326,11 +332,11 @@ def _suspect_name(delivery: Delivery) -> str:
 def _folder_name(envelope: Envelope, facts: dict[str, Any], most: int) -> str:
     day = format_day(facts.get("routed_at"))
     if isinstance(envelope, DocumentEnvelope):
-        what = f"{envelope.sender.organ_id} {envelope.code.sign.replace('/', '-')}"
+        label = f"{envelope.sender.organ_id} {envelope.code.sign.replace('/', '-')}"
     elif isinstance(envelope, Message):
         sign = (envelope.sign or "").replace("/", "-")
-        what = f"{envelope.type} {envelope.sender.organ_id} {sign} {envelope.revision or ''}"
+        label = f"{envelope.type} {envelope.sender.organ_id} {sign} {envelope.revision or ''}"
     else:
         sign = (envelope.response_for.code or "").replace("/", "-")
-        what = f"trang-thai {envelope.status_code} {envelope.sender.organ_id} {sign}"
-    return safe_name(f"{day} {what}.".strip(), otherwise=str(facts.get("delivery_id")), most=most)
+        label = f"trang-thai {envelope.status_code} {envelope.sender.organ_id} {sign}"
+    return safe_name(f"{day} {label}.".strip(), otherwise=str(facts.get("delivery_id")), most=most)

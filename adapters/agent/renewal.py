@@ -1,4 +1,4 @@
-"""Renews the agent's token and certificate in time; the axis decides when."""
+"""Renew the agent's token and certificate when the axis decides that they are due."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ log = logging.getLogger(__name__)
 
 
 def renew_credentials(settings: AgentSettings, home: Path, signer: Signer) -> bool:
-    """Ask the axis for a new token and certificate; return whether one of them was replaced.
+    """Request a new token and certificate, and return whether either was replaced.
 
-    An office whose token was not made by enrolling keeps what it has.
+    If the token was not created by enrollment, the office keeps its current credentials.
 
     Raises:
         ProblemError: the axis refused it.
@@ -27,35 +27,35 @@ def renew_credentials(settings: AgentSettings, home: Path, signer: Signer) -> bo
     """
     file = home / settings.token_file
     next_file = file.with_name(f"{file.name}.next")
-    # 1. Keep the next token on the disk, before the axis hears of it.
-    following = own_token(next_file)
+    # 1. Save the next token to disk before sending it to the axis.
+    next_token = own_token(next_file)
     try:
-        standing = _ask(settings, home, signer, read_text(home, settings.token_file), following)
+        status = _ask(settings, home, signer, read_text(home, settings.token_file), next_token)
     except ProblemError as error:
         if error.code == "enrollment.unknown":
             return False
         if error.code != "access.expired":
             raise
-        # The present one has ended: perhaps it was replaced, and a crash hid the answer.
-        standing = _ask(settings, home, signer, following, following)
-    # 2. From here the next token counts. After a crash the same call gives the same answer.
-    is_renewed = standing.state == "renewed"
+        # The current token has expired. It may have been replaced just before a crash.
+        status = _ask(settings, home, signer, next_token, next_token)
+    # 2. The next token is now valid. After a crash the same request gets the same response.
+    is_renewed = status.state == "renewed"
     if is_renewed:
-        replace_private(file, following.encode())
+        replace_private(file, next_token.encode())
         remove(next_file)
         log.info("the token was renewed")
-    received = read_one(standing.certificate.encode(), source=settings.url)
-    present = signer.certificate
-    if received.spki_sha256 != present.spki_sha256 or received.not_after <= present.not_after:
+    received = read_one(status.certificate.encode(), source=settings.url)
+    current = signer.certificate
+    if received.spki_sha256 != current.spki_sha256 or received.not_after <= current.not_after:
         return is_renewed
-    keep(home / settings.certificate, standing.certificate.encode())
+    keep(home / settings.certificate, status.certificate.encode())
     log.info("the certificate was renewed", extra={"until": received.not_after.isoformat()})
     return True
 
 
 def _ask(
-    settings: AgentSettings, home: Path, signer: Signer, token: str, following: str
+    settings: AgentSettings, home: Path, signer: Signer, token: str, next_token: str
 ) -> Standing:
     ca = read_text(home, settings.ca) if settings.ca else ""
-    asking = asking_with_certificate(token, signer, following)
-    return ask(settings.url, asking, ca=ca, lang=settings.lang)
+    payload = asking_with_certificate(token, signer, next_token)
+    return ask(settings.url, payload, ca=ca, lang=settings.lang)

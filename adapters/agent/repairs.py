@@ -1,4 +1,4 @@
-"""Offers what mends a refused document: the mended package, or the codes of offices named in it."""
+"""Suggest a fix for a refused document, such as a repaired package or office codes."""
 
 from __future__ import annotations
 
@@ -23,14 +23,18 @@ from axis.errors import AxisError
 from axis.formats.bounded import read_package
 from axis.trust.sign import Signer, sign_again
 
-#: The mended package, which staff may copy into ``outbox``.
+#: File name of the repaired package, which staff may copy into ``outbox``.
 MENDED: Final = "da-sua.edxml"
-#: Offices that are shown for one name, since many communes have the same.
+#: Maximum number of offices shown for one name, since many communes share a name.
 _MOST_ALIKE: Final = 10
 
 
 def explain(error: AxisError, package: bytes, client: Client) -> AxisError:
-    """Return the error that names the codes, where staff wrote names of offices; else the same."""
+    """Replace an unknown-recipient error with one that lists matching office codes.
+
+    This applies when staff wrote office names instead of codes. Any other error is returned
+    unchanged.
+    """
     if error.code != "recipient.unknown":
         return error
     envelope = parse(package, LIMITS, attachments_apart=True).envelope
@@ -51,12 +55,12 @@ def offer_repair(
     settings: AgentSettings,
     open_signer: Callable[[], Signer],
 ) -> dict[str, bytes | Path]:
-    """Return the mended package and the text that tells of it; nothing if there is no safe repair.
+    """Return the repaired package and its explanation, or nothing if no repair is safe.
 
     Args:
         files: the files of the refused document, by name.
-        told: why it was refused.
-        settings: of the agent.
+        told: the reason for the refusal.
+        settings: the agent's settings.
         open_signer: returns the office's key.
     """
     packages = [
@@ -71,13 +75,13 @@ def offer_repair(
         return settings.office if is_sender and code in settings.former else code
 
     try:
-        mended = mend(read_package(packages[0]), current_code=current_code, limits=LIMITS)
-        if not mended.repairs or diagnose(mended.body, LIMITS):
+        repaired = mend(read_package(packages[0]), current_code=current_code, limits=LIMITS)
+        if not repaired.repairs or diagnose(repaired.body, LIMITS):
             return {}
-        package = sign_again(mended.body, open_signer())
+        package = sign_again(repaired.body, open_signer())
     except (AxisError, OSError):
-        return {}  # the refusal stands, with its own next step
-    changes = "; ".join(f"{repair.before} → {repair.after or '–'}" for repair in mended.repairs)
+        return {}  # the original refusal and its hint still apply
+    changes = "; ".join(f"{repair.before} → {repair.after or '–'}" for repair in repaired.repairs)
     offer = AxisError("agent.repaired", name=MENDED, changes=changes[:2000]).refusal
     text = f"{offer.text(settings.lang)} → {offer.hint(settings.lang)}"
     note = staff_notes.refused(replace(told, more=(*told.more, text)), settings.lang)

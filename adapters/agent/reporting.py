@@ -1,4 +1,4 @@
-"""Creates statuses about received documents, requested by a small file or a command.
+"""Create status reports about received documents, requested by a file or a command.
 
 Staff create a file ``03.txt`` in the document's folder in ``inbox``; its text becomes the status's
 description. The agent replaces it with ``trang-thai-03-da-gui.txt``. If the status cannot be sent,
@@ -41,7 +41,7 @@ from axis.trust.sign import Signer, sign
 
 log = logging.getLogger(__name__)
 
-#: Windows hides the ending, so that staff may add it again.
+#: Windows hides the extension, so staff may add it twice.
 _FILE: Final = re.compile(r"(0[1-6]|13|15|16)\.txt(?:\.txt)?", re.IGNORECASE)
 #: Names reserved for staff; a received attachment never gets such a name.
 FILES: Final = tuple(f"{code}{end}" for code in StatusCode for end in (".txt", ".txt.txt"))
@@ -53,7 +53,7 @@ _FRESH_S: Final = 5.0
 
 
 def about_of(envelope: DocumentEnvelope, *, reporter: str) -> dict[str, Any]:
-    """Return the document's data that a status must contain, to keep in the spool."""
+    """Extract the document fields that a later status report needs, for the spool."""
     date = envelope.promulgation_info.promulgation_date
     return {
         "reporter": reporter,
@@ -76,7 +76,7 @@ def report_job(
     job_id: str | None = None,
     office_name: str | None = None,
 ) -> Job:
-    """Return the job for a status, with its signed package on disk.
+    """Sign and save the package of a status report, and return its send job.
 
     Raises:
         AxisError: ``agent.not-a-document``: the delivery is a status itself.
@@ -131,17 +131,20 @@ def find_delivery(spool: Spool, name: str) -> Delivery:
 
 
 class StatusFiles:
-    """Finds status request files next to documents of any age."""
+    """A scanner for status request files in the document folders of ``inbox``."""
 
     def __init__(self, places: Places, spool: Spool, *, settle_s: float, lang: Lang) -> None:
         self._places = places
         self._spool = spool
         self._settle_s = settle_s
         self._lang = lang
-        self._without: dict[str, int] = {}  #: folders without such a file → their time of change
+        self._without: dict[str, int] = {}  #: modification times of folders without a request file
 
     def look(self, now_s: float) -> Iterator[tuple[Delivery, StatusCode, str, Source]]:
-        """Yield new requests; ``now_s`` in seconds since the epoch."""
+        """Yield the new status requests.
+
+        ``now_s`` is in seconds since the epoch.
+        """
         busy = {
             source.path
             for job in self._spool.due(Job, OPEN_JOBS, float("inf"))
@@ -166,11 +169,11 @@ class StatusFiles:
                 log.warning("a status file cannot be read now", extra={"why": error.strerror})
 
     def refuse(self, path: Path, code: StatusCode, error: AxisError) -> None:
-        """Write the reason of a refusal next to the request file, once for each change of it."""
+        """Write the reason for a refusal next to the request file, once per file change."""
         text = path.with_name(f"trang-thai-{code}-bi-tu-choi.txt")
         if not text.exists() or text.stat().st_mtime < path.stat().st_mtime:
-            told = told_of(error, self._lang)
-            keep(text, staff_notes.refused(told, self._lang, head="unreported"))
+            note = told_of(error, self._lang)
+            keep(text, staff_notes.refused(note, self._lang, head="unreported"))
 
     def _files(self, now_s: float) -> Iterator[tuple[Path, StatusCode]]:
         """Yield request files in ``inbox`` and in its subfolders that have changed."""
@@ -194,7 +197,7 @@ class StatusFiles:
             yield from found
 
     def _delivery_of(self, folder: Path) -> Delivery | None:
-        """Return a folder's delivery: by its name or, if renamed, by our text file in it."""
+        """Find the delivery of a folder by its name or, if renamed, by its information file."""
         if folder == self._places.inbox:
             return None
         named = self._spool.having(Delivery, "target", folder.name)
@@ -212,7 +215,7 @@ class StatusFiles:
 def report_files(
     places: Places, spool: Spool, *, now_s: float, settle_s: float, lang: Lang = "vi"
 ) -> Iterator[tuple[Delivery, StatusCode, str, Source]]:
-    """Yield the requests made by files that are not being sent yet."""
+    """Yield the status requests in ``inbox`` that have no send job yet."""
     return StatusFiles(places, spool, settle_s=settle_s, lang=lang).look(now_s)
 
 
@@ -226,7 +229,7 @@ def _status_files(folder: Path) -> list[tuple[Path, StatusCode]]:
 
 
 def _read(path: Path) -> str:
-    """Return a text file's content, whatever editor wrote it."""
+    """Read a text file, detecting its encoding and truncating long text."""
     with path.open("rb") as file:
         data = file.read(_MOST_BYTES)
     try:

@@ -1,4 +1,4 @@
-"""Decides when the agent retries, and whether an error is final for a package."""
+"""Decide when the agent retries, and whether an error is permanent for a package."""
 
 from __future__ import annotations
 
@@ -12,26 +12,26 @@ from adapters.client.errors import ProblemError
 from axis.delivery.backoff import Pace, delay
 from axis.errors import AxisError, Fault
 
-#: Statuses that concern the package itself, if the answer has one of the axis's error codes. All
-#: others concern our credentials, the network, a proxy or the axis, and must not refuse a document.
+#: HTTP statuses that concern the package itself, if the response has an axis error code. All others
+#: concern our credentials, the network, a proxy or the axis, and must not refuse a document.
 _ABOUT_THE_PACKAGE: Final = frozenset({413, 422})
 
 
 def is_final(error: AxisError) -> bool:
-    """Return whether an error means that these bytes can never be sent."""
+    """Return whether an error is permanent, so that resending the package cannot succeed."""
     if isinstance(error, ProblemError):
         problem = error.problem
-        is_judged = problem.status in _ABOUT_THE_PACKAGE and problem.code != ""
-        return is_judged and error.fault is Fault.INPUT
+        is_refusal = problem.status in _ABOUT_THE_PACKAGE and problem.code != ""
+        return is_refusal and error.fault is Fault.INPUT
     is_about_agent = error.code.startswith(("client.", "key.", "agent.settings"))
     return error.fault is Fault.INPUT and not is_about_agent
 
 
 def next_try(settings: AgentSettings, tries: int) -> float:
-    """Return when to retry after so many failures (seconds since the epoch)."""
-    pace = Pace(
+    """Return the time of the next retry after ``tries`` failures, in epoch seconds."""
+    policy = Pace(
         first=timedelta(seconds=settings.retry_first_s),
         most=timedelta(seconds=settings.retry_most_s),
     )
-    wait = delay(tries, pace, chance=random.random())  # noqa: S311  not for security: spreads retries
+    wait = delay(tries, policy, chance=random.random())  # noqa: S311  not for security: spreads retries
     return time.time() + wait.total_seconds()

@@ -1,4 +1,4 @@
-"""Runs the agent: threads that send and receive; after a crash each continues where it stopped."""
+"""Run the agent's sending and receiving threads, which resume their work after a crash."""
 
 from __future__ import annotations
 
@@ -24,19 +24,19 @@ log = logging.getLogger(__name__)
 
 
 class Agent(AgentContext):
-    """An office's folder and the threads that serve it."""
+    """The office agent, which runs the worker threads for one office's folder."""
 
-    _renewals = 0  #: connections from before the last renewal use the former token
+    _renewals = 0  #: clients created before the last renewal use the old token
 
     @contextmanager
     def sending(self) -> Iterator[Sender]:
-        """Yield a new sender."""
+        """Yield an outbox sender with its own spool connection and client."""
         with self.spool() as spool, self.client(spool) as client:
             yield Sender(self.settings, self.places, spool, client, lambda: self.signer)
 
     @contextmanager
     def receiving(self) -> Iterator[Receiver]:
-        """Yield a new receiver."""
+        """Yield an inbox receiver with its own spool connection and client."""
         with self.spool() as spool, self.client(spool) as client:
             yield Receiver(
                 self.settings,
@@ -54,39 +54,39 @@ class Agent(AgentContext):
             yield DeliveryTracker(self.settings, self.places, spool, client)
 
     def fetch_lists(self) -> None:
-        """Fetch revocation lists; if one fails, the previous list is kept."""
+        """Download the revocation lists, keeping the previous version of any that fails."""
         folder = self.places.home / self.settings.trust / "crls"
         for revocation_list in fetch_lists(self.settings.crl_urls, folder, now=datetime.now(UTC)):
             if revocation_list.refusal is not None:
                 log.warning("a revocation list was not fetched", extra={"url": revocation_list.url})
 
     def renew_credentials(self) -> None:
-        """Renew the token and the certificate if they end soon."""
+        """Renew the token and the certificate if they expire soon."""
         with _logged("renewing the token"):
             if renew_credentials(self.settings, self.places.home, self.signer):
                 vars(self).pop("signer", None)  # read again with its new certificate
                 self._renewals += 1
 
     def run(self, stop: threading.Event) -> None:
-        """Run until ``stop`` is set.
+        """Run the worker threads until ``stop`` is set.
 
         Raises:
             AxisError: ``agent.busy``: another agent works in this folder.
             AxisError: ``gateway.address``: the VXP API's address is in use.
         """
-        works = {"watches": self._watch, "sends": self._send, "takes": self._take}
-        works["tracks"] = self._track
+        loops = {"watches": self._watch, "sends": self._send, "takes": self._take}
+        loops["tracks"] = self._track
         with only_one(self.places), ExitStack() as stack:
             self.places.remove_unfinished()
             if self.listening is not None:
                 from adapters.agent.vxp_serve import serving
 
-                works["settles"] = self._settle
+                loops["settles"] = self._settle
                 url = stack.enter_context(serving(self))
                 log.info("the VXP API is served", extra={"url": url})
             threads = [
-                threading.Thread(target=work, args=(stop,), name=name)
-                for name, work in works.items()
+                threading.Thread(target=loop, args=(stop,), name=name)
+                for name, loop in loops.items()
             ]
             for thread in threads:
                 thread.start()
@@ -95,24 +95,24 @@ class Agent(AgentContext):
                     thread.join(0.2)
 
     def _going_on(self, stop: threading.Event) -> Callable[[], bool]:
-        """Return what tells whether a connection that begins now is still to be used."""
+        """Return a predicate that is true until the agent stops or renews its credentials."""
         renewals = self._renewals
         return lambda: not stop.is_set() and self._renewals == renewals
 
     def _watch(self, stop: threading.Event) -> None:
         while not stop.is_set():
-            goes_on = self._going_on(stop)
+            should_continue = self._going_on(stop)
             with _logged("watching outbox"), self.sending() as sender:
-                while goes_on():
+                while should_continue():
                     if not sender.take():
                         stop.wait(self.settings.look_s)
             stop.wait(self.settings.look_s)
 
     def _send(self, stop: threading.Event) -> None:
         while not stop.is_set():
-            goes_on = self._going_on(stop)
+            should_continue = self._going_on(stop)
             with _logged("sending"), self.sending() as sender:
-                while goes_on():
+                while should_continue():
                     if not sender.advance():
                         stop.wait(self.settings.look_s)
             stop.wait(self.settings.look_s)
@@ -145,28 +145,30 @@ class Agent(AgentContext):
 
     def _settle(self, stop: threading.Event) -> None:
         while not stop.is_set():
-            goes_on = self._going_on(stop)
+            should_continue = self._going_on(stop)
             with _logged("settling"), self.receiving() as receiver:
-                while goes_on():
+                while should_continue():
                     if not receiver.settle():
                         stop.wait(self.settings.look_s)
             stop.wait(self.settings.look_s)
 
 
 @contextmanager
-def _logged(what: str) -> Iterator[None]:
+def _logged(activity: str) -> Iterator[None]:
     """Log errors of one thread's work, so that the other threads continue."""
     try:
         yield
     except AxisError as error:
-        log.warning("%s rests a while", what, extra={"code": error.code})
+        log.warning("%s rests a while", activity, extra={"code": error.code})
     except Exception:
-        log.exception("%s failed; it begins again", what)
+        log.exception("%s failed; it begins again", activity)
 
 
 @contextmanager
 def only_one(places: Places) -> Iterator[None]:
-    """Lock the folder; the lock ends with its process, even after a crash.
+    """Lock the agent's folder so that only one agent process can use it.
+
+    The lock is released when its process ends, even after a crash.
 
     Raises:
         AxisError: ``agent.busy``: another process holds it.

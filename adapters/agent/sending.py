@@ -1,13 +1,14 @@
-"""Sends documents: from ``outbox`` through the spool to the axis, then to ``sent`` or ``rejected``.
+"""Send documents from ``outbox`` to the axis and file them in ``sent`` or ``rejected``.
 
-Each step is recorded before the next one; after a crash the agent continues with the recorded step:
+Each step is recorded in the spool before the next one starts, so the agent can resume after a
+crash:
 
-1. Build and save the package, then add the job to the spool; from here it will be sent. A package
-   from a local eOffice is in the spool as received, and is signed now.
-2. Upload separate attachments.
+1. Build and save the package, then add the job to the spool, which commits the agent to sending it.
+   A package from a local eOffice is already in the spool, and is signed in this step.
+2. Upload detached attachments.
 3. Submit the package, and record the verdict in the spool.
 4. Fetch and verify receipts, and create the result folder.
-5. Remove the dropped files, and mark the job as done.
+5. Remove the source files from ``outbox``, and mark the job as done.
 """
 
 from __future__ import annotations
@@ -55,7 +56,7 @@ log = logging.getLogger(__name__)
 
 
 class Sender:
-    """Sends dropped documents; runs in one thread."""
+    """The agent's single-threaded worker that sends the documents in the outbox."""
 
     def __init__(
         self,
@@ -75,36 +76,37 @@ class Sender:
         self._statuses = StatusFiles(places, spool, settle_s=settings.settle_s, lang=settings.lang)
 
     def round(self, *, clock: float | None = None) -> int:
-        """Do all steps that are possible now; return how many jobs advanced."""
-        moved = self.take(clock=clock) + self.advance()
+        """Scan the outbox, process all due jobs, and return the number of jobs that advanced."""
+        progressed = self.take(clock=clock) + self.advance()
         self._tell()
-        return moved
+        return progressed
 
     def take(self, *, clock: float | None = None) -> int:
-        """Do step 1 for everything that is complete, and write notes beside the rest.
+        """Create send jobs for the complete outbox items and write notes for the rest.
 
-        It needs no axis, so that staff read what is missing while large files are being sent.
+        This does not contact the axis, so staff can see what is missing while large files are being
+        sent.
         """
-        moved = 0
+        progressed = 0
         now = time.monotonic() if clock is None else clock
-        drops, self._held = self._looks.look(now, busy=_busy(self._places, self._spool))
-        for drop in drops:
-            error = self._take(drop)
+        items, self._held = self._looks.look(now, busy=_busy(self._places, self._spool))
+        for item in items:
+            error = self._take(item)
             if error is None:
-                moved += 1
+                progressed += 1
             else:
-                self._held.append(Held(name=drop.name, error=error, is_due=True))
-        moved += self._report()
+                self._held.append(Held(name=item.name, error=error, is_due=True))
+        progressed += self._report()
         self._tell()
-        return moved
+        return progressed
 
     def advance(self) -> int:
-        """Do the next steps of all jobs that are due, those with large files last."""
+        """Run the next steps of all due send jobs, leaving jobs with large files for last."""
         jobs = self._spool.due(Job, OPEN_JOBS, time.time())
         return sum(self._advance(job) for job in sorted(jobs, key=lambda job: bool(job.parts)))
 
     def _tell(self) -> None:
-        """Write a note beside everything in ``outbox`` that is not sent yet."""
+        """Write an explanatory note next to each item in ``outbox`` that is not sent yet."""
         lang = self._settings.lang
         notes: dict[str, bytes | None] = {}
         for files in self._held:
@@ -113,20 +115,20 @@ class Sender:
             elif files.error.code == "agent.no-form":
                 notes[files.name] = staff_notes.question(told_of(files.error, lang), lang)
             else:
-                told = told_of(files.error, lang)
-                notes[files.name] = staff_notes.refused(told, lang, head="waiting")
+                note = told_of(files.error, lang)
+                notes[files.name] = staff_notes.refused(note, lang, head="waiting")
         late = (datetime.now(UTC) - timedelta(seconds=FORM_WAITS_S)).isoformat()
         for job in self._spool.due(Job, OPEN_JOBS, math.inf):
             if job.sources and job.report_of is None and job.made_at < late:
-                told = job.told or told_of(AxisError("agent.sending", name=job.name), lang)
+                note = job.told or told_of(AxisError("agent.sending", name=job.name), lang)
                 heads = {"accepted": "sent", "refused": "refused"}
                 head = heads.get(job.state, "waiting")
-                notes[job.name] = staff_notes.refused(told, lang, head=head)
+                notes[job.name] = staff_notes.refused(note, lang, head=head)
         show_notes(self._places.outbox, notes)
 
     def _report(self) -> int:
-        """Take the statuses that staff request by files in ``inbox``."""
-        taken = 0
+        """Create send jobs for the status request files in ``inbox``."""
+        queued = 0
         for delivery, code, description, source in list(self._statuses.look(time.time())):
             try:
                 job = report_job(
@@ -145,17 +147,17 @@ class Sender:
                     self._statuses.refuse(self._places.home / source.path, code, error)
                 continue
             self._spool.put(job)
-            taken += 1
-        return taken
+            queued += 1
+        return queued
 
-    def _take(self, drop: Drop) -> AxisError | None:
-        """Step 1; return what is in the way of it now.
+    def _take(self, item: Drop) -> AxisError | None:
+        """Create the send job for an outbox item (step 1), or return the blocking error.
 
-        A crash before its end leaves only unreferenced bytes, and the drop itself.
+        A crash during this step leaves only unreferenced bytes and the item itself.
         """
         try:
             job = make_job(
-                drop,
+                item,
                 self._settings,
                 self._places,
                 self._open_signer(),
@@ -165,14 +167,14 @@ class Sender:
         except AxisError as error:
             log.warning("a drop cannot be taken now", extra={"code": error.code})
             return error
-        except Exception as error:  # of this one; the others go on
-            log.exception("a drop cannot be taken now", extra={"drop": drop.name})
+        except Exception as error:  # one failed item must not stop the others
+            log.exception("a drop cannot be taken now", extra={"drop": item.name})
             if isinstance(error, OSError) and error.errno == errno.ENOSPC:
                 free = shutil.disk_usage(self._places.home).free
-                size = sum(path.stat().st_size for path in drop.paths if path.exists())
+                size = sum(path.stat().st_size for path in item.paths if path.exists())
                 return AxisError("agent.no-room", got=free, expected=2 * size)
             reason = (error.strerror if isinstance(error, OSError) else None) or "–"
-            return AxisError("agent.unreadable", name=drop.name, reason=reason)
+            return AxisError("agent.unreadable", name=item.name, reason=reason)
         with self._spool.together():
             # An earlier job with the same bytes may have ended and removed them just now.
             needed = [digest for digest in (job.sha256, *job.parts) if digest is not None]
@@ -200,14 +202,14 @@ class Sender:
                 return True
             self._later(job, error)
             return False
-        except Exception as error:  # of this one; the others go on
+        except Exception as error:  # one failed job must not stop the others
             log.exception("a job cannot go on", extra={"job": job.id})
             self._later(job, self._places.explain_full_disk(error) or AxisError())
             return False
         return True
 
     def _sign(self, job: Job) -> Job:
-        """Step 1 for packages received by VXP.
+        """Sign a package that was received through the VXP API (step 1).
 
         After a crash the package is signed again; the first signature was never sent.
         """
@@ -219,10 +221,10 @@ class Sender:
 
     def _hand_over(self, job: Job) -> Job:
         assert job.sha256 is not None  # noqa: S101  only refused jobs have no package
-        # 2. Attachments. Completed uploads are kept; the spool knows the unfinished ones.
+        # 2. Upload the attachments. Completed uploads are kept, and the spool records partial ones.
         for part in job.parts:
             self._client.bring(self._places.bytes / part)
-        # 3. The package. If the answer is lost, submitting the same bytes again returns it.
+        # 3. Submit the package. If the response is lost, resubmitting the same bytes repeats it.
         sent = self._client.submit(self._places.bytes / job.sha256, wait_s=self._settings.verdict_s)
         if sent.state != "accepted":
             raise AxisError("agent.not-judged", package_id=str(sent.package_id))
@@ -231,7 +233,7 @@ class Sender:
         return job
 
     def _show(self, job: Job) -> None:
-        """Steps 4 and 5: create the result folder, and remove the dropped files."""
+        """Create the result folder of a job and remove its source files (steps 4 and 5)."""
         if job.report_of is not None:
             self._show_report(job)
         else:
@@ -258,7 +260,7 @@ class Sender:
 
     def _result(self, job: Job) -> dict[str, bytes | Path]:
         files: dict[str, bytes | Path] = {}
-        earlier: dict[str, bytes | Path] = {}  # what the agent wrote, in a folder that came back
+        earlier: dict[str, bytes | Path] = {}  # generated files in a resubmitted folder
         for source in job.sources:
             path = self._places.home / source.path
             if path.is_file() and measure(path).sha256.hex() == source.sha256:
@@ -267,15 +269,15 @@ class Sender:
                     continue
                 # A note that was filled in is a form now.
                 name = path.name.replace(NOTE, ".toml")
-                most = self._places.most_letters
-                files[safe_name(name, otherwise="tep", taken=files, most=most)] = path
+                max_length = self._places.most_letters
+                files[safe_name(name, otherwise="tep", taken=files, most=max_length)] = path
         if job.state == "refused":
             assert job.told is not None  # noqa: S101  a refusal has its reason
             files["ly-do.txt"] = staff_notes.refused(job.told, self._settings.lang)
             if job.came is not None:
                 files["goi-tin.edxml"] = self._places.bytes / job.came
-            mended = offer_repair(files, job.told, self._settings, self._open_signer)
-            return earlier | files | mended
+            repaired = offer_repair(files, job.told, self._settings, self._open_signer)
+            return earlier | files | repaired
         assert job.package_id is not None  # noqa: S101  an accepted job has one
         assert job.sha256 is not None  # noqa: S101  likewise
         sent = self._client.verdict(UUID(job.package_id), job.sha256)
@@ -303,7 +305,7 @@ class Sender:
             keep(folder / f"trang-thai-{code}-bi-tu-choi.txt", text)
 
     def _clear(self, job: Job) -> None:
-        """Remove the dropped files, if they are still the ones that were sent."""
+        """Remove a job's source files, unless they have changed since they were sent."""
         folders = set()
         for source in job.sources:
             path = self._places.home / source.path
@@ -315,7 +317,7 @@ class Sender:
         for folder in sorted(folders, key=lambda folder: len(folder.parts), reverse=True):
             entries = list(folder.iterdir())
             if all(is_ignored(path) for path in entries):
-                with suppress(OSError):  # a program still has one open, or something new came
+                with suppress(OSError):  # a program has a file open, or a new file appeared
                     for path in entries:
                         remove(path)
                     folder.rmdir()
@@ -332,10 +334,10 @@ class Sender:
 
 
 def unsent(places: Places, spool: Spool) -> tuple[list[Drop], list[Held]]:
-    """Return what lies in ``outbox`` and is not being sent: complete drops, and what is held."""
-    looks, busy = Looks(places.outbox, settle_s=0), _busy(places, spool)
-    looks.look(0, busy=busy)
-    return looks.look(math.inf, busy=busy)
+    """Return the ready and the blocked outbox items that have no send job yet."""
+    scanner, busy = Looks(places.outbox, settle_s=0), _busy(places, spool)
+    scanner.look(0, busy=busy)
+    return scanner.look(math.inf, busy=busy)
 
 
 def _busy(places: Places, spool: Spool) -> set[Path]:

@@ -1,4 +1,7 @@
-"""The agent's settings: one TOML file in its folder; secrets are given only as file paths."""
+"""Load the agent's settings from the TOML file in its folder.
+
+Secrets are given only as file paths.
+"""
 
 from __future__ import annotations
 
@@ -22,24 +25,24 @@ FILE: Final = "agent.toml"
 
 
 class TokenSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A signing key in a PKCS#11 token."""
+    """The settings for a signing key in a PKCS#11 token."""
 
     module: str  #: path of the token's PKCS#11 library
     token: str  #: the token's label
     label: str  #: the key's label
-    pin_file: str  #: file that only its owner may read
+    pin_file: str  #: file with the PIN, readable only by its owner
 
 
 class VxpSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The VXP API for a local eOffice."""
+    """The settings of the VXP API that the agent serves to a local eOffice."""
 
     listen: str = ""  #: address and port, such as ``127.0.0.1:8041``; empty: it is not served
-    beyond: bool = False  #: accept calls from other machines too; the connection is not encrypted
+    beyond: bool = False  #: also accept requests from other machines (unencrypted)
     system: str = ""  #: the client's ``systemid``; empty: the office's code
     secret_file: str = "keys/vxp.secret"  # noqa: S105  a path
     short_ids: bool = False  #: give docIds of 24 hex digits instead of UUIDs
     package_bytes: int = 64 * 1024 * 1024  #: the largest package that is accepted
-    free_bytes: int = 256 * 1024 * 1024  #: with less free disk space, nothing is accepted
+    free_bytes: int = 256 * 1024 * 1024  #: minimum free disk space for accepting packages
     sent_days: int = 30  #: period of getSentEdocList without dates
     keep_days: int = 30  #: how long confirmed packages can still be fetched
     ask_s: float = 60.0  #: maximum age of cached recipients' states
@@ -47,38 +50,38 @@ class VxpSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
 
 
 class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """All settings of an agent; relative paths start at its folder."""
+    """The settings of an office agent, with paths relative to its folder."""
 
-    url: str  #: of the axis, ``https://…``
+    url: str  #: URL of the axis, ``https://…``
     office: str  #: code of the office, which signs and reports
     former: tuple[str, ...] = ()  #: its former codes, to which documents may still be addressed
     groups: tuple[str, ...] = ()  #: address groups that it belongs to
     token_file: str = "keys/token"  # noqa: S105  a path
-    ca: str = ""  #: PEM file of the authority of the axis's own certificate; empty: the system's
+    ca: str = ""  #: PEM file of the CA for the axis's TLS certificate; empty: system CAs
     certificate: str = "keys/office.pem"  #: the office's certificate
     key: str = "keys/office.key"  #: its private key (PEM); not used with ``pkcs11``
     pkcs11: TokenSettings | None = None  #: the key is in a token instead
     trust: str = "trust"  #: folder of trusted certificate authorities
     trust_from_axis: bool = True  #: accept authorities and the office's other codes from the axis
-    crl_urls: tuple[str, ...] = ()  #: revocation lists to fetch into it
+    crl_urls: tuple[str, ...] = ()  #: revocation lists to download to the trust folder
     crl_every_s: float = 21600.0  #: how often they are fetched
     log_key: str = "trust/axis.vkey"  #: file with the line of ``axis ledger key``
-    weak: tuple[Weakness, ...] = ()  #: accepted weaknesses of present systems' signatures
+    weak: tuple[Weakness, ...] = ()  #: signature weaknesses to tolerate from existing systems
     arrived: bool = True  #: report 01 (arrived) automatically
-    apart_bytes: int = 16 * 1024 * 1024  #: larger files are sent separately, in pieces
+    apart_bytes: int = 16 * 1024 * 1024  #: larger files are sent as detached attachments
     settle_s: float = 2.0  #: a file unchanged for this time is complete
     poll_s: float = 30.0  #: how long one request waits for deliveries
     verdict_s: float = 60.0  #: how long one request waits for a verdict
     look_s: float = 1.0  #: how often outbox is scanned
     track_s: float = 60.0  #: how often the deliveries of sent documents are checked
     retry_first_s: float = 5.0  #: the first wait after a failure; it doubles
-    retry_most_s: float = 900.0  #: the longest such wait
+    retry_most_s: float = 900.0  #: the maximum wait between retries
     lang: Literal["vi", "en"] = "vi"  #: language of texts for staff
     vxp: VxpSettings = VxpSettings()
 
 
 def load_agent_settings(folder: Path) -> AgentSettings:
-    """Read the settings of a folder.
+    """Read the agent's settings from its folder.
 
     Raises:
         AxisError: ``agent.settings``: the file is missing or invalid.
@@ -93,10 +96,10 @@ def load_agent_settings(folder: Path) -> AgentSettings:
 
 
 def open_signer(settings: AgentSettings, folder: Path) -> Signer:
-    """Return the office's key, from its file or its token.
+    """Create a signer from the office's key file or PKCS#11 token.
 
     Raises:
-        AxisError: it cannot be used.
+        AxisError: the key or the certificate cannot be used.
         TokenUnavailableError: the token is not available now.
     """
     path = folder / settings.certificate
@@ -120,7 +123,7 @@ def open_signer(settings: AgentSettings, folder: Path) -> Signer:
 
 
 def read_text(folder: Path, name: str) -> str:
-    """Return the content of a small file that the settings name.
+    """Read a small text file that is named in the settings.
 
     Raises:
         AxisError: ``agent.settings``: it cannot be read.

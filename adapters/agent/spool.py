@@ -1,4 +1,4 @@
-"""The agent's database in SQLite: jobs to send, received deliveries, and small values.
+"""The agent's SQLite database of send jobs, received deliveries and key-value pairs.
 
 Every change is one transaction, on disk when it returns (``synchronous = FULL``). Several processes
 may use it: the running agent and commands.
@@ -44,14 +44,14 @@ create table if not exists kept (name text primary key, value text not null) str
 
 
 class Source(msgspec.Struct, frozen=True, kw_only=True):
-    """A dropped file; it is removed only while it is unchanged."""
+    """A source file of a send job, which is removed after sending only if unchanged."""
 
-    path: str  #: under the agent's folder
+    path: str  #: relative to the agent's folder
     sha256: str
 
 
 class StaffNote(msgspec.Struct, frozen=True, kw_only=True):
-    """Why a package was refused."""
+    """An error explanation for office staff, such as the reason for a refusal."""
 
     code: str
     text: str
@@ -60,14 +60,14 @@ class StaffNote(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Job(msgspec.Struct, frozen=True, kw_only=True):
-    """A package to send; its bytes are fixed once and stay the same over every crash."""
+    """A package in the agent's send queue, whose bytes never change once they are built."""
 
     id: str
     state: JobState = "ready"
-    name: str  #: for people; also the folder's name in ``sent`` or ``rejected``
+    name: str  #: display name, also used for the folder in ``sent`` or ``rejected``
     sources: tuple[Source, ...] = ()
     sha256: str | None = None  #: of the package, in ``.agent/bytes``; None: it could not be made
-    parts: tuple[str, ...] = ()  #: SHA-256 of separate attachments, in ``.agent/bytes``
+    parts: tuple[str, ...] = ()  #: SHA-256 of detached attachments, in ``.agent/bytes``
     made_at: str = ""
     document_id: str | None = None
     package_id: str | None = None
@@ -80,12 +80,12 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     about: Mapping[str, str] = {}  #: for packages by VXP: kind, sender, sign, subject
     recipients: tuple[dict[str, Any], ...] = ()  #: their states, as last reported by the axis
     asked_at: float = 0.0  #: when they were reported (seconds since the epoch)
-    shown_states: Mapping[str, int] = {}  #: recipients in each state, as staff last read them
+    shown_states: Mapping[str, int] = {}  #: recipient counts by state, as last shown to staff
     notice: str | None = None  #: name of the folder in ``rejected`` that reports failed deliveries
 
 
 class Delivery(msgspec.Struct, frozen=True, kw_only=True):
-    """A received delivery."""
+    """The agent's local record of a received delivery."""
 
     id: str
     state: DeliveryState = "known"
@@ -116,7 +116,10 @@ _TABLE_OF: Final[dict[type, str]] = {Job: "job", Delivery: "delivery"}
 
 
 class Spool:
-    """One connection; each thread and each process needs its own."""
+    """A connection to the agent's SQLite spool database.
+
+    Each thread and each process needs its own connection.
+    """
 
     def __init__(self, path: Path) -> None:
         self._connection = sqlite3.connect(path, timeout=30, isolation_level=None)
@@ -137,7 +140,7 @@ class Spool:
 
     @contextmanager
     def together(self) -> Iterator[None]:
-        """Run the block in one transaction."""
+        """Run the enclosed block in one database transaction."""
         self._connection.execute("begin immediate")
         try:
             yield
@@ -147,7 +150,7 @@ class Spool:
                 self._connection.execute("rollback")
 
     def put(self, value: Job | Delivery, *, due: float = 0.0) -> None:
-        """Save a job or a delivery; it is due again at ``due``."""
+        """Save a job or a delivery, and schedule its next processing for the time ``due``."""
         table = _TABLE_OF[type(value)]
         self._connection.execute(
             f"insert into {table} (id, state, due, value) values (?, ?, ?, ?) "  # noqa: S608
@@ -165,7 +168,7 @@ class Spool:
         return msgspec.json.decode(row[0], type=ready(kind)) if row else None
 
     def due(self, kind: type[T], states: Sequence[str], now: float) -> list[T]:
-        """Return those in these states that are due, the longest due first."""
+        """Return the due jobs or deliveries in the given states, most overdue first."""
         marks = ", ".join("?" * len(states))
         rows = self._connection.execute(
             f"select value from {_TABLE_OF[kind]} "  # noqa: S608  words of ours
@@ -175,7 +178,7 @@ class Spool:
         return [msgspec.json.decode(row[0], type=ready(kind)) for row in rows]
 
     def all(self, kind: type[T]) -> list[T]:
-        """Return all, newest first."""
+        """Return all jobs or all deliveries, newest first."""
         rows = self._connection.execute(
             f"select value from {_TABLE_OF[kind]} order by rowid desc"  # noqa: S608
         )
@@ -187,7 +190,7 @@ class Spool:
         field: Literal["target", "document_id", "about.sign", "about.document_id"],
         value: str,
     ) -> list[T]:
-        """Return those with a value in a field, newest first."""
+        """Return the jobs or deliveries whose field has the given value, newest first."""
         rows = self._connection.execute(
             f"select value from {_TABLE_OF[kind]} "  # noqa: S608  words of ours
             f"where json_extract(cast(value as text), '$.{field}') = ? order by rowid desc",
@@ -196,7 +199,10 @@ class Spool:
         return [msgspec.json.decode(row[0], type=ready(kind)) for row in rows]
 
     def needs(self, sha256: str, *, besides: str | None = None) -> bool:
-        """Return whether an unfinished job or delivery, except ``besides``, needs these bytes."""
+        """Return whether an unfinished job or delivery still needs the file with this digest.
+
+        The job or delivery with the id ``besides`` is ignored.
+        """
         for table, states in (("job", OPEN_JOBS), ("delivery", _WITH_BYTES)):
             marks = ", ".join("?" * len(states))
             found = self._connection.execute(
@@ -211,7 +217,7 @@ class Spool:
     def newest(
         self, kind: type[T], *, before: int | None = None, limit: int = 200
     ) -> tuple[list[T], int | None]:
-        """Return a page, newest first, and the start of the next page."""
+        """Return a page of jobs or deliveries, newest first, and the next page's cursor."""
         rows = self._connection.execute(
             f"select rowid, value from {_TABLE_OF[kind]} "  # noqa: S608  a word of ours
             "where rowid < ? order by rowid desc limit ?",
@@ -221,7 +227,7 @@ class Spool:
         return found, rows[-1][0] if len(rows) == limit else None
 
     def between(self, kind: type[T], first: str, last: str) -> list[T]:
-        """Return those with an id in a range, both ends included; meant for few results."""
+        """Return up to three jobs or deliveries whose ids are in an inclusive range."""
         rows = self._connection.execute(
             f"select value from {_TABLE_OF[kind]} where id between ? and ? limit 3",  # noqa: S608
             (first, last),
@@ -229,18 +235,18 @@ class Spool:
         return [msgspec.json.decode(row[0], type=ready(kind)) for row in rows]
 
     def count(self, kind: type[T]) -> dict[str, int]:
-        """Return the number in each state."""
+        """Count the jobs or deliveries in each state."""
         rows = self._connection.execute(
             f"select state, count(*) from {_TABLE_OF[kind]} group by state"  # noqa: S608
         )
         return dict(rows.fetchall())
 
     def check(self) -> str:
-        """Return ``ok``, or the errors that SQLite finds in the file."""
+        """Run SQLite's integrity check and return ``ok`` or the error found."""
         return str(self._connection.execute("pragma quick_check").fetchone()[0])
 
     def word(self, name: str) -> str | None:
-        """Return a small value by name, or None."""
+        """Return the value of a key in the spool's key-value table, or None."""
         row = self._connection.execute("select value from kept where name = ?", (name,)).fetchone()
         return None if row is None else str(row[0])
 
@@ -253,7 +259,7 @@ class Spool:
         self.keep_word(f"name {code}", name)
 
     def keep_word(self, name: str, value: str | None) -> None:
-        """Save a small value, or delete it if it is None."""
+        """Set a key in the spool's key-value table, or delete it if the value is None."""
         if value is None:
             self._connection.execute("delete from kept where name = ?", (name,))
         else:
@@ -265,7 +271,10 @@ class Spool:
 
 
 class SpoolMemory:
-    """Storage of the client (:class:`adapters.client.state.Memory`) in the spool."""
+    """An implementation of the client's state store that uses the agent's spool.
+
+    See :class:`adapters.client.state.Memory`.
+    """
 
     def __init__(self, spool: Spool) -> None:
         self._spool = spool
@@ -275,7 +284,7 @@ class SpoolMemory:
         return self._spool.word(f"log {origin}")
 
     def keep_checkpoint(self, origin: str, note: str) -> None:
-        """Save a checkpoint; durable on return."""
+        """Save a ledger checkpoint durably."""
         self._spool.keep_word(f"log {origin}", note)
 
     def upload(self, sha256: str) -> str | None:

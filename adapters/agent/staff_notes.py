@@ -1,4 +1,4 @@
-"""Writes the text files for staff next to documents that were sent, refused or received."""
+"""Render the text files that inform staff about sent, refused and received documents."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ _WORDS: Final[Mapping[Lang, Mapping[str, str]]] = {
     },
 }
 
-#: A form for staff to fill in; the lines with # are no part of it.
+#: A form for staff to fill in. Lines that start with # are comments.
 _QUESTIONS: Final[Mapping[Lang, str]] = {
     "vi": """\
 # CHƯA GỬI: {reason}.
@@ -123,7 +123,7 @@ signer = ""
 """,
 }
 
-#: What a package does to an earlier document.
+#: The verb for each kind of change to an earlier document, in English and Vietnamese.
 _CHANGES: Final = {
     BusinessType.RECALL: ("takes back", "thu hồi"),
     BusinessType.UPDATE: ("changes", "cập nhật"),
@@ -152,14 +152,14 @@ def accepted(
     *,
     problem: StaffNote | None = None,
 ) -> bytes:
-    """Return the text for a document that the axis accepted.
+    """Render the staff note for a document that the axis accepted.
 
     Args:
         job: the document's job.
         sent: its current state at the axis.
         names: the names of offices, by code.
         lang: the language of the text.
-        problem: why some recipients do not have it.
+        problem: the reason why some recipients have not received the document.
     """
     lines = [
         ("note", problem.text if problem else None),
@@ -174,7 +174,7 @@ def accepted(
 
 
 def refused(told: StaffNote, lang: Lang, *, head: str = "refused") -> bytes:
-    """Return the text with the reason why a document was not sent or must not be used."""
+    """Render the staff note that explains why a document was not sent or must not be used."""
     lines: list[tuple[str, str | None]] = [
         ("reason", told.text),
         ("next", told.hint),
@@ -185,7 +185,7 @@ def refused(told: StaffNote, lang: Lang, *, head: str = "refused") -> bytes:
 
 
 def question(told: StaffNote, lang: Lang) -> bytes:
-    """Return the form that asks for what is missing."""
+    """Render a blank form that asks staff for the missing document details."""
     text = _QUESTIONS[lang].format(reason=one_line(told.text))
     return f"\ufeff{text}".replace("\n", "\r\n").encode()
 
@@ -198,7 +198,10 @@ def came(
     lang: Lang,
     instead: Instead | None = None,
 ) -> bytes:
-    """Return the text for a received document; ``instead``: it was addressed to another office."""
+    """Render the staff note for a received document.
+
+    ``instead`` is given if the document was addressed to another office.
+    """
     lines: list[tuple[str, str | None]] = [("from", _sender(envelope))]
     end = None
     if isinstance(envelope, DocumentEnvelope):
@@ -244,22 +247,22 @@ def came(
 
 
 def _change(business: Business, lang: Lang) -> str:
-    """Return what the sender asks for about an earlier document, and how to answer."""
+    """Describe the sender's request to change an earlier document, and how to respond."""
     named = business.document_id, *(each.document_id for each in business.replacements)
     documents = ", ".join(str(each) for each in named if each) or "–"
     vi = lang == "vi"
-    what = _CHANGES[business.doc_type][vi]
+    verb = _CHANGES[business.doc_type][vi]
     return (
-        f"bên gửi {what} văn bản {documents}; lý do: {business.reason or '–'}; "
+        f"bên gửi {verb} văn bản {documents}; lý do: {business.reason or '–'}; "
         "để trả lời, tạo tệp 15.txt (đồng ý) hoặc 16.txt (từ chối) trong thư mục này"
         if vi
-        else f"the sender {what} the document {documents}; reason: {business.reason or '–'}; "
+        else f"the sender {verb} the document {documents}; reason: {business.reason or '–'}; "
         "to answer, make a file 15.txt (agreed) or 16.txt (refused) in this folder"
     )
 
 
 def _priority(priority: int, lang: Lang) -> str | None:
-    """Return the priority as it is printed on documents; None for an ordinary one."""
+    """Return the priority label as printed on documents, or None for normal priority."""
     words = dict(enumerate(PRIORITIES)).get(priority, (str(priority),) * 2)
     return words[lang == "vi"] if priority else None
 
@@ -301,13 +304,13 @@ def _instead(instead: Instead, lang: Lang) -> str:
 
 
 def status_text(code: str, lang: Lang) -> str:
-    """Return a status code in words."""
+    """Return a status code followed by its description."""
     vi, en = STATUSES.get(code, ("", ""))
     return f"{code} {vi if lang == 'vi' else en}".strip()
 
 
 def status_line(envelope: StatusEnvelope, lang: Lang) -> bytes:
-    """Return the text for a status about a document that we sent."""
+    """Render the staff note for a status received about a sent document."""
     lines = [
         ("status", status_text(envelope.status_code, lang)),
         ("from", _sender(envelope)),
@@ -326,7 +329,7 @@ def _recipient(recipient: Recipient, names: Mapping[str, str], lang: Lang) -> st
     from axis.services.search.trace.summary import STATES
 
     words = STATES[State(recipient.state)] if recipient.state in set(State) else None
-    state = words[lang == "vi"] if words else recipient.state  # of a newer axis
+    state = words[lang == "vi"] if words else recipient.state  # unknown state from a newer axis
     cause = CAUSES.get(recipient.held_reason or "")
     details = [cause.of(lang) if cause else None, recipient.why]
     if any(details) and recipient.state not in OPEN | {State.CONFIRMED}:

@@ -1,8 +1,7 @@
-"""Tracks the deliveries of sent documents, and tells staff when one fails after it was accepted.
+"""Track the deliveries of sent documents, and notify staff of failures after acceptance.
 
 ``ket-qua.txt`` in the document's folder in ``sent`` shows the current state of every recipient.
-Nobody opens that folder again without a reason, so a failed delivery also gets a notice in
-``rejected``.
+Staff rarely open that folder again, so a failed delivery also gets a note in ``rejected``.
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ RESULT: Final = "ket-qua.txt"
 _REASON: Final = "ly-do.txt"
 _FAILED: Final = frozenset({State.REFUSED, State.EXPIRED, State.UNDELIVERABLE})
 _BLOCKED: Final = frozenset({State.HELD, State.PARKED})
-#: Recipients of a document that are shown with their names; the axis is asked for each.
+#: Maximum number of recipients shown by name, because each name needs a request.
 _NAMED: Final = 50
 #: Maximum number of packages that one check asks about.
 _ASKED: Final = 100
@@ -49,7 +48,7 @@ _MAXIMUM_AGE: Final = timedelta(days=30)
 
 
 def fetch_office_names(client: Client, spool: Spool, codes: Sequence[str]) -> Mapping[str, str]:
-    """Return the current names of the first offices by code, and save them in the spool."""
+    """Fetch the current names for a limited number of office codes, and cache them."""
     names = {}
     for code in codes[:_NAMED]:
         with suppress(ProblemError):
@@ -74,7 +73,7 @@ def list_undelivered(places: Places, spool: Spool) -> list[Job]:
 
 
 class DeliveryTracker:
-    """Asks the axis about the deliveries of sent packages; runs in one thread."""
+    """The agent's single-threaded worker that polls the delivery states of sent packages."""
 
     def __init__(
         self, settings: AgentSettings, places: Places, spool: Spool, client: Client
@@ -85,7 +84,7 @@ class DeliveryTracker:
         self._client = client
 
     def refresh_office_name(self) -> None:
-        """Save the name of our office, which is written into packages without asking the axis."""
+        """Cache this office's name, so that packages can be built without a request."""
         fetch_office_names(self._client, self._spool, [self._settings.office])
 
     def check(self, now: datetime) -> int:
@@ -131,7 +130,7 @@ class DeliveryTracker:
         except ProblemError as error:
             if error.code != "package.unknown":
                 raise
-            self._save(job, due=math.inf)  # the office has enrolled as another system since
+            self._save(job, due=math.inf)  # the office now uses another system id
             return
         states = sent.recipient_states
         if states != job.shown_states:
@@ -149,22 +148,22 @@ class DeliveryTracker:
         failed = [each for each in sent.recipients if each.state in _FAILED]
         blocked = [each for each in sent.recipients if each.state in _BLOCKED]
         names = self._find_names([each.address for each in (*failed, *blocked, *sent.recipients)])
-        told = None
+        note = None
         if failed or blocked:
             error = AxisError(
                 "agent.not-delivered" if failed else "agent.delivery-blocked",
                 sign=sent.sign or job.name,
                 recipients=staff_notes.list_recipients(failed or blocked, names, lang),
             )
-            told = told_of(error, lang)
+            note = told_of(error, lang)
         if not failed:
             job = self._withdraw_notice(job)
-        elif told is not None and (told != job.told or job.notice is None):
-            job = self._write_notice(job, told)
+        elif note is not None and (note != job.told or job.notice is None):
+            job = self._write_notice(job, note)
         folder = self._places.sent / job.target if job.target else None
         if folder is not None and folder.is_dir():  # otherwise staff have moved it
-            keep(folder / RESULT, staff_notes.accepted(job, sent, names, lang, problem=told))
-        return replace(job, told=told, shown_states=sent.recipient_states)
+            keep(folder / RESULT, staff_notes.accepted(job, sent, names, lang, problem=note))
+        return replace(job, told=note, shown_states=sent.recipient_states)
 
     def _find_names(self, codes: Sequence[str]) -> Mapping[str, str]:
         known = {code: self._spool.find_office_name(code) for code in codes[:_NAMED]}
@@ -203,7 +202,7 @@ class DeliveryTracker:
 
 
 def _remove_notice(folder: Path) -> None:
-    """Remove a notice, but no file that staff have put beside it."""
+    """Remove a failure note and its folder, unless staff have added files to the folder."""
     with suppress(OSError):
         remove(folder / _REASON)
         folder.rmdir()

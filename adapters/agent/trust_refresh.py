@@ -1,8 +1,9 @@
 """Keep the agent's trust folder and its office's codes up to date with the axis.
 
 The axis signs its trust statement with the key of its ledger, which the agent has from enrollment.
-The agent asks for it periodically, and whenever it lacks something to verify a package. It writes
-and removes only files whose names start with ``axis-``; files that people installed stay.
+The agent requests it periodically, and whenever it lacks the material to verify a package. It
+writes and removes only files whose names start with ``axis-``, so manually installed files are
+kept.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ _WRITING: Final = threading.Lock()  #: one thread at a time updates the folder
 
 
 class RefreshingTrust(Trust):
-    """An office's trust settings, which ask the axis before they refuse a signer or an address."""
+    """Trust settings that refresh from the axis before refusing a signer or an address."""
 
     def __init__(self, settings: AgentSettings, places: Places) -> None:
         """Read the trust folder and the codes that the axis has stated.
@@ -61,7 +62,7 @@ class RefreshingTrust(Trust):
         self._read_folder()
 
     def demand_addressed(self, envelope: Envelope, delivery: Delivery) -> None:
-        """Check the address; an unknown one may be a code that the office has newly been given."""
+        """Check that a package is addressed to this office, refreshing its codes if needed."""
         with suppress(NotOursError):
             super().demand_addressed(envelope, delivery)
             return
@@ -115,9 +116,9 @@ def refresh_own_trust(settings: AgentSettings, places: Places) -> None:
 def refresh_trust(
     settings: AgentSettings, places: Places, certificate_sha256: bytes | None
 ) -> None:
-    """Save the trust statement of the axis, with the OCSP responses for one certificate.
+    """Fetch and save the axis's trust statement and the OCSP responses for a certificate.
 
-    An axis of an earlier release has no statement; then nothing changes.
+    Nothing changes if the axis is of an earlier release that has no trust statement.
 
     Raises:
         AxisError: ``agent.trust-not-refreshed`` (fault OUTAGE), so that a delivery is retried.
@@ -149,26 +150,29 @@ def _fetch_statement(
     query = {"nonce": nonce, "office": office}
     if certificate_sha256:
         query["certificate"] = certificate_sha256.hex()
-    answer = yield Request(method="GET", path="/v1/trust", query=query, expected=frozenset({404}))
-    if answer.status == 404:
+    response = yield Request(method="GET", path="/v1/trust", query=query, expected=frozenset({404}))
+    if response.status == 404:
         return None
-    return verify_statement(answer.read(SignedStatement), key.undated, nonce=nonce, office=office)
+    return verify_statement(response.read(SignedStatement), key.undated, nonce=nonce, office=office)
 
 
 def _fetch_crl(digest: str) -> Flow[bytes]:
-    answer = yield Request(method="GET", path=f"/v1/trust/crls/{digest}")
-    got = hashlib.sha256(answer.content).hexdigest()
+    response = yield Request(method="GET", path=f"/v1/trust/crls/{digest}")
+    got = hashlib.sha256(response.content).hexdigest()
     if got != digest:
         raise AxisError("client.digest-mismatch", expected=digest, got=got)
-    read_crl(answer.content, source=answer.call)
-    return answer.content
+    read_crl(response.content, source=response.call)
+    return response.content
 
 
 def _save_authorities(statement: TrustStatement, settings: AgentSettings, places: Places) -> None:
-    """Save the codes and the authorities; new files are written before old ones are removed."""
+    """Save the office codes and CA certificates from a trust statement.
+
+    New files are written before old ones are removed.
+    """
     _write_changed(places.state / "codes", "\n".join([statement.office, *statement.codes]).encode())
     if not statement.anchors:
-        return  # this machine of the axis has no trust folder, which withdraws nothing
+        return  # this axis node has no trust folder, so nothing is withdrawn
     for kind, certificates in (
         ("anchors", statement.anchors),
         ("intermediates", statement.intermediates),
@@ -183,7 +187,10 @@ def _save_authorities(statement: TrustStatement, settings: AgentSettings, places
 
 
 def _save_revocation_data(statement: TrustStatement, folder: Path, client: Client) -> None:
-    """Save the responses and the missing CRLs; one failing download does not stop the others."""
+    """Save the OCSP responses of a trust statement and download the missing CRLs.
+
+    A failed download does not stop the others.
+    """
     for digest, der in statement.responses.items():
         read_answers(der, source="the trust statement")
         _write_changed(folder / f"{_PREFIX}{bytes.fromhex(digest).hex()}.ors", der)
@@ -210,13 +217,13 @@ def _read_codes(settings: AgentSettings, places: Places) -> list[str]:
 
 
 def _find_folder(settings: AgentSettings, places: Places, kind: str) -> Path:
-    """Return the folder for one kind of file; a flat trust folder has no subfolders."""
+    """Return the trust subfolder for a kind of file, or the trust folder if it is flat."""
     folder = places.home / settings.trust
     return folder / kind if (folder / "anchors").is_dir() else folder
 
 
 def _write_changed(path: Path, data: bytes) -> bool:
-    """Write a file unless it has this content; return whether it was written."""
+    """Write a file only if its content differs, and return whether it was written."""
     if path.exists() and path.read_bytes() == data:
         return False
     path.parent.mkdir(parents=True, exist_ok=True)

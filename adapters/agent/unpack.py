@@ -1,4 +1,4 @@
-"""Extracts the attachments of a verified package under safe file names."""
+"""Extract the attachments of a verified package under safe file names."""
 
 from __future__ import annotations
 
@@ -36,10 +36,10 @@ def unpack(
     Args:
         body: the package's bytes.
         envelope: its parsed content.
-        parts: files of separate attachments, by ContentId.
+        parts: the files of detached attachments, by ContentId.
         taken: names already used in the folder.
-        limits: what unpacking the attachments may cost.
-        most: letters of a name, without its ending.
+        limits: the resource limits for unzipping the attachments.
+        most: maximum length of a name, excluding its extension.
     """
     inside, unwrapping = dict(_inside(body)), _Unwrapping(limits)
     found: dict[str, Content] = {}
@@ -70,10 +70,10 @@ def _text(element: etree._Element, name: str) -> str | None:
 
 
 class _Unwrapping:
-    """Writes attachments without the archive that a sender's system put around each.
+    """A writer that removes the ZIP wrapper that some senders put around each attachment.
 
-    The limits of :mod:`axis.envelope.unzip` hold for all attachments of a package together; one
-    that exceeds them is written as it came.
+    The limits of :mod:`axis.envelope.unzip` apply to all attachments of a package together. An
+    attachment that exceeds them is written unchanged.
     """
 
     def __init__(self, limits: ZipLimits) -> None:
@@ -81,7 +81,7 @@ class _Unwrapping:
         self._left = limits.total_bytes
 
     def write(self, content: bytes | Path, file: IO[bytes]) -> None:
-        """Write one attachment, piece by piece."""
+        """Unzip one attachment to a file in chunks."""
         limits = replace(self._limits, total_bytes=self._left)
         with _open(content) as wrapper:
             try:

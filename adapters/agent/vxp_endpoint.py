@@ -1,4 +1,4 @@
-"""Settings for a local eOffice that uses the agent's VXP API: listening address and secret."""
+"""Manage the listen address and the secret of the agent's VXP API for a local eOffice."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ def listening_at(settings: VxpSettings, *, listen: str | None = None) -> tuple[s
         listen: an address from the command line, which overrides the settings.
 
     Raises:
-        AxisError: ``agent.vxp-address``: it is invalid, or open to other machines without their
-            being allowed.
+        AxisError: ``agent.vxp-address``: the address is invalid, or is reachable from other
+            machines although the settings do not allow that.
     """
     text = listen or settings.listen
     if not text:
@@ -35,12 +35,12 @@ def listening_at(settings: VxpSettings, *, listen: str | None = None) -> tuple[s
     if not port.isascii() or not port.isdecimal() or int(port) > 65535:
         raise AxisError("agent.vxp-address", address=text[:80], reason="an address and a port")
     try:
-        is_here = ipaddress.ip_address("127.0.0.1" if host == "localhost" else host).is_loopback
+        is_loopback = ipaddress.ip_address("127.0.0.1" if host == "localhost" else host).is_loopback
     except ValueError as error:
         raise AxisError(
             "agent.vxp-address", address=text[:80], reason="not an IP address"
         ) from error
-    if not is_here and not settings.beyond:
+    if not is_loopback and not settings.beyond:
         raise AxisError(
             "agent.vxp-address", address=text[:80], reason="other machines could call it"
         )
@@ -53,7 +53,7 @@ def system_of(settings: AgentSettings) -> str:
 
 
 def secret_of(settings: AgentSettings, home: Path) -> bytes:
-    """Return the eOffice's secret; create it if there is none yet.
+    """Return the local eOffice's API secret, creating it if it does not exist.
 
     Raises:
         AxisError: ``agent.settings``: the file cannot be read or written.
@@ -72,7 +72,7 @@ def secret_of(settings: AgentSettings, home: Path) -> bytes:
 
 
 def renew_secret(settings: AgentSettings, home: Path) -> bytes:
-    """Create a new secret; the old one becomes invalid at once, also for a running agent."""
+    """Replace the local eOffice's API secret, with immediate effect on a running agent."""
     _make(home / settings.vxp.secret_file)
     return secret_of(settings, home)
 

@@ -1,4 +1,7 @@
-"""Tracks sent packages: their recipients' states from the axis or, offline, the last known ones."""
+"""Fetch and cache the recipient states of sent packages for the agent's VXP API.
+
+While the axis is unreachable, the last known states are used.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,7 @@ from adapters.client.values import Recipient
 from axis.delivery.states import FINAL
 from axis.errors import AxisError, Fault
 
-#: Packages queried for one list, and the pause (s) after the axis did not answer.
+#: Maximum number of packages queried for one list, and the pause (s) after an outage.
 ASKED_AT_ONCE: Final = 20
 AWAY_S: Final = 30.0
 #: Factor by which packages with only final states are queried less often.
@@ -23,7 +26,7 @@ OVER_TIMES: Final = 60
 
 
 class Progress:
-    """Queries the axis, and saves the answers in the spool."""
+    """A cache of recipient states that is filled from the axis and stored in the spool."""
 
     def __init__(self, agent: AgentContext, *, ask_s: float) -> None:
         self._agent = agent
@@ -31,7 +34,7 @@ class Progress:
         self._away_until = float("-inf")
 
     def of(self, jobs: list[Job]) -> list[Job]:
-        """Return the jobs with the known states of their recipients."""
+        """Return the send jobs with their recipient states refreshed where possible."""
         now = time.time()
         old = [job for job in jobs if self._is_old(job, now)][:ASKED_AT_ONCE]
         if not old or time.monotonic() < self._away_until:

@@ -1,4 +1,4 @@
-"""Serves the VXP API in the agent's process, with the gateway's server and limits."""
+"""Serve the VXP API in the agent's process, using the gateway's server and limits."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ CONNECTIONS: Final = 64
 
 @contextmanager
 def serving(agent: AgentContext) -> Iterator[str]:
-    """Serve the local eOffice inside the block; yields the URL.
+    """Serve the VXP API for the duration of a ``with`` block, and yield its URL.
 
     Raises:
         AxisError: ``gateway.address``: the address is in use.
@@ -43,19 +43,19 @@ def serving(agent: AgentContext) -> Iterator[str]:
     failed: list[BaseException] = []
 
     async def serve() -> None:
-        behind = Spooled(agent, Limits(gateway))
-        app = VxpApp(behind)
-        doors = {"/vxp": app, **{f"/{name}": app for name in OPERATIONS}}
+        backend = Spooled(agent, Limits(gateway))
+        app = VxpApp(backend)
+        routes = {"/vxp": app, **{f"/{name}": app for name in OPERATIONS}}
         settings = Settings(home=str(agent.places.home), gateway=gateway)
         try:
-            async with answering(settings, doors) as url:
+            async with answering(settings, routes) as url:
                 stop, loop = asyncio.Event(), asyncio.get_running_loop()
                 stops.append(partial(loop.call_soon_threadsafe, stop.set))
                 found.append(url)
                 ready.set()
                 await stop.wait()
         finally:
-            behind.close()
+            backend.close()
 
     def run() -> None:
         try:

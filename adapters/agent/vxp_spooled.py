@@ -1,7 +1,7 @@
-"""Implements the VXP API's operations on the agent's spool: saves packages, to be sent later.
+"""Implement the VXP API's operations on the agent's spool, for store-and-forward use.
 
-Whatever the eOffice gets an answer for is on disk first: its package before the DocId, its answer
-about a delivery before the OK. Other threads sign, send and confirm.
+Data is on disk before the eOffice gets a response. A package is saved before its DocId is returned,
+and a delivery result is saved before it is acknowledged. Other threads sign, send and confirm.
 """
 
 from __future__ import annotations
@@ -69,13 +69,16 @@ R = TypeVar("R")
 THREADS: Final = 4
 AT_ONCE: Final = 4
 BODY_S: Final = 30.0
-#: Refused packages up to this size are examined for all their errors.
+#: Refused packages up to this size are diagnosed for all their errors.
 DIAGNOSED_BYTES: Final = 1024 * 1024
 PIECE: Final = 256 * 1024
 
 
 class Spooled:
-    """The agent's implementation of :class:`adapters.vxp.backend.Behind`."""
+    """The VXP backend that works on the agent's spool.
+
+    It implements :class:`adapters.vxp.backend.Backend`.
+    """
 
     def __init__(self, agent: AgentContext, counts: Counts) -> None:
         vxp = agent.settings.vxp
@@ -95,16 +98,19 @@ class Spooled:
         )
 
     def now(self) -> datetime:
-        """Return the present time."""
+        """Return the current time."""
         return datetime.now(UTC)
 
     async def in_thread(self, function: Callable[P, R], *args: P.args, **kwargs: P.kwargs) -> R:
-        """Run a function that waits for the disk or the network."""
+        """Run a blocking function in the thread pool."""
         loop = asyncio.get_running_loop()
         return await loop.run_in_executor(self._threads, partial(function, *args, **kwargs))
 
     async def identify(self, scope: Scope) -> Signed:
-        """Verify the eOffice's signature; the secret is read anew, so that a new one counts."""
+        """Verify the eOffice's request signature.
+
+        The secret is read for every request, so that a new secret takes effect at once.
+        """
         settings, home = self._agent.settings, self._agent.places.home
         secret = await self.in_thread(secret_of, settings, home)
         secrets = [("", b"")] if not secret else [("own", secret)]
@@ -125,12 +131,12 @@ class Spooled:
             raise AxisError("agent.no-room", got=free, expected=self._own.free_bytes)
 
     async def submit(self, system_id: str, pieces: AsyncIterator[bytes]) -> SubmissionResult:
-        """Save a package if it can be read; refuse it at once if it can never pass."""
+        """Save a package to the spool, or refuse it immediately if it cannot be parsed."""
         data = b"".join([piece async for piece in pieces])
         return await self.in_thread(self._take, data)
 
     async def packages_between(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return the eOffice's packages with an id in a range."""
+        """Return the ids of the eOffice's packages that lie in an id range."""
 
         def look() -> list[UUID]:
             with self._agent.spool() as spool:
@@ -140,7 +146,7 @@ class Spooled:
         return await self.in_thread(look)
 
     async def sent(self, system_id: str, package_ids: Sequence[UUID]) -> Sequence[SentPackage]:
-        """Return packages with their present or last known state."""
+        """Return sent packages with their current or last known state."""
 
         def look() -> list[SentPackage]:
             with self._agent.spool() as spool:
@@ -155,16 +161,16 @@ class Spooled:
         """Yield pages of the packages that the eOffice sent, newest first."""
         before: int | None = None
         while True:
-            page, before, over = await self.in_thread(self._sent_page, before, since)
+            page, before, is_past_cutoff = await self.in_thread(self._sent_page, before, since)
             if page:
                 yield page
-            if before is None or over:
+            if before is None or is_past_cutoff:
                 return
 
     # --- receiving ---
 
     async def deliveries_between(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return deliveries offered to the eOffice with an id in a range."""
+        """Return the ids of the deliveries offered to the eOffice that lie in an id range."""
 
         def look() -> list[UUID]:
             with self._agent.spool() as spool:
@@ -174,15 +180,15 @@ class Spooled:
         return await self.in_thread(look)
 
     async def waiting(self, system_id: str) -> AsyncIterator[Sequence[WaitingDelivery]]:
-        """Yield pages of verified deliveries that wait for the eOffice's answer."""
+        """Yield pages of verified deliveries that the eOffice has not confirmed or refused."""
         yield await self.in_thread(self._waiting)
 
     async def count(self, system_id: str, kind: str) -> int:
-        """Return the number of waiting deliveries of a message type."""
+        """Count the pending deliveries of a message type."""
         return sum(delivery.kind == kind for delivery in await self.in_thread(self._waiting))
 
     async def fetch(self, system_id: str, delivery_id: UUID, scope: Scope) -> tuple[int, Answer]:
-        """Return the bytes of a delivery, after recording in the spool that they were fetched."""
+        """Record in the spool that a delivery was fetched, and return its size and content."""
         size = await self.in_thread(self._give, delivery_id)
         name = f'attachment; filename="{delivery_id}.edxml"'
         answer = Answer(
@@ -195,7 +201,7 @@ class Spooled:
     async def record_result(
         self, system_id: str, delivery_id: UUID, result: DeliveryResult, why: str | None
     ) -> None:
-        """Save the eOffice's answer about a delivery; another thread forwards it to the axis."""
+        """Save the eOffice's result for a delivery, which another thread forwards to the axis."""
         if result is not DeliveryResult.PROCESSING:
             await self.in_thread(self._say, delivery_id, result, why)
 
@@ -207,7 +213,7 @@ class Spooled:
         return offices.agencies(self._offices.entries())
 
     async def agencies_qd20(self, level: int | None) -> Rows:
-        """Return the offices with a code of QĐ 20/2020, of one level or of all."""
+        """Return the offices that have a Decision 20/2020 code, optionally of one level only."""
         await self.in_thread(self._refresh_offices)
         return offices.agencies_qd20(self._offices.entries(), level)
 
@@ -225,7 +231,7 @@ class Spooled:
         return await self.in_thread(self._offices.name_of, code)
 
     def close(self) -> None:
-        """Stop the threads."""
+        """Shut down the thread pool."""
         self._threads.shutdown(wait=True, cancel_futures=True)
 
     # --- in threads ---
@@ -242,15 +248,15 @@ class Spooled:
                 return SubmissionResult(
                     package_id=package_id, waits=job.package_id is None, refused=refused
                 )
-            # 1. Refuse what can never pass.
+            # 1. Refuse a package that cannot be parsed.
             try:
                 envelope = parse(data, LIMITS).envelope
             except AxisError as error:
                 also = diagnose(data, LIMITS) if len(data) <= DIAGNOSED_BYTES else []
                 refused = client_error(error.refusal, _wrong(error.refusal, also))
                 return SubmissionResult(package_id=package_id, refused=refused)
-            # 2. Save the bytes, then the job: from here it will be sent. A crash before leaves them
-            #    without a job, and the eOffice has no answer and sends again.
+            # 2. Save the bytes, then the job, which commits the agent to sending it. A crash before
+            #    that leaves bytes without a job. The eOffice then gets no response and sends again.
             with spool.together():
                 keep(agent.places.bytes / digest, data)
                 spool.put(_job(package_id, envelope, digest))
@@ -261,12 +267,12 @@ class Spooled:
     ) -> tuple[list[SentPackage], int | None, bool]:
         with self._agent.spool() as spool:
             page, after = spool.newest(Job, before=before)
-        young = [job for job in page if datetime.fromisoformat(job.made_at) >= since]
-        by_vxp = [job for job in young if job.door == "vxp"]
+        recent = [job for job in page if datetime.fromisoformat(job.made_at) >= since]
+        by_vxp = [job for job in recent if job.door == "vxp"]
         return (
             [sent_package(job) for job in self._progress.of(by_vxp)],
             after,
-            len(young) < len(page),
+            len(recent) < len(page),
         )
 
     def _waiting(self) -> list[WaitingDelivery]:

@@ -1,4 +1,4 @@
-"""Converts the spool's jobs and deliveries to the VXP API's values. Pure functions."""
+"""Convert the spool's jobs and deliveries to the value types of the VXP API."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from axis.delivery.states import State
 from axis.errors import Fault, Refusal
 from axis.structs import ready
 
-#: States of a delivery since it was offered to the eOffice.
+#: Maps the local state of a delivery that was offered to the eOffice to its public state.
 _STATES: Final = {
     "offered": State.ROUTED,
     "agreed": State.CONFIRMED,
@@ -29,7 +29,7 @@ _STATES: Final = {
     "refused": State.REFUSED,
 }
 SEEN: Final = frozenset(_STATES)
-#: States in which its bytes are still available.
+#: States in which the body of a delivery is still available.
 GIVEN: Final = frozenset({"offered", "agreed", "confirmed", "stored"})
 
 _WAITS: Final = {
@@ -46,7 +46,7 @@ def state_of(delivery: Delivery) -> State:
 
 
 def waiting_delivery(delivery: Delivery, note: str | None = None) -> WaitingDelivery:
-    """Return a waiting delivery in the API's form."""
+    """Convert a spooled delivery to the VXP API's pending delivery type."""
     facts = msgspec.convert(delivery.facts, ready(Announced), strict=False)
     given_at = datetime.fromisoformat(delivery.given_at) if delivery.given_at else None
     assert facts.routed_at is not None  # noqa: S101  the axis always sends it
@@ -63,14 +63,14 @@ def waiting_delivery(delivery: Delivery, note: str | None = None) -> WaitingDeli
 
 
 def sent_package(job: Job) -> SentPackage:
-    """Return a sent package and its state in the API's form."""
+    """Convert a send job to the VXP API's sent package type."""
     at = datetime.fromisoformat(job.made_at)
     refused = error_of(job)
-    waits = None
+    pending_reason = None
     if refused is None and job.package_id is None:
-        waits = _WAITS.get(job.state, "")
+        pending_reason = _WAITS.get(job.state, "")
         if job.told is not None:
-            waits += f": {job.told.text} [{job.told.code}]"
+            pending_reason += f": {job.told.text} [{job.told.code}]"
     return SentPackage(
         package_id=UUID(job.id),
         kind=job.about.get("kind"),
@@ -79,7 +79,7 @@ def sent_package(job: Job) -> SentPackage:
         sign=job.about.get("sign", ""),
         received_at=at,
         at=at,
-        waits=waits,
+        waits=pending_reason,
         refused=refused,
         recipients=[
             RecipientState(
@@ -101,15 +101,15 @@ def sent_package(job: Job) -> SentPackage:
 
 
 def error_of(job: Job) -> ClientError | None:
-    """Return why a job was refused for good, or None."""
-    is_over = job.state == "refused" or (job.state == "done" and job.package_id is None)
-    return _client_error(job.told) if is_over and job.told is not None else None
+    """Return the VXP error of a permanently refused job, or None."""
+    has_ended = job.state == "refused" or (job.state == "done" and job.package_id is None)
+    return _client_error(job.told) if has_ended and job.told is not None else None
 
 
 def may_pass_now(job: Job) -> bool:
     """Return whether a job was refused for a reason that may have been resolved since."""
-    is_over = job.state == "done" and job.package_id is None
-    return is_over and job.told is not None and not is_about_bytes(job.told.code)
+    has_ended = job.state == "done" and job.package_id is None
+    return has_ended and job.told is not None and not is_about_bytes(job.told.code)
 
 
 def _client_error(told: StaffNote) -> ClientError:

@@ -1,1 +1,1 @@
-"""The AMQP API: a system consumes its delivery notices from two queues in RabbitMQ."""
+"""The AMQP API, through which a system consumes delivery notices from RabbitMQ queues."""

@@ -1,4 +1,4 @@
-"""Builds the AsyncAPI 3 document of the AMQP API from the message types and queue names in use."""
+"""Build the AsyncAPI 3 document of the AMQP API from its message types and queue names."""
 
 from __future__ import annotations
 
@@ -151,7 +151,7 @@ def _messages() -> tuple[dict[str, Any], dict[str, Any]]:
 
 
 def _common_fields() -> dict[str, Any]:
-    """Return the fields that every message of a system has."""
+    """Return the AsyncAPI fields shared by all messages that a system publishes."""
     return {
         "correlationId": {
             "description": "What the answer is named by; message_id where it is not set",
@@ -215,7 +215,7 @@ def _consumed(queue: str, key: str, messages: tuple[str, ...], text: str) -> dic
 
 
 def _operations(messages: dict[str, Any]) -> dict[str, Any]:
-    """Return the operations from the system's point of view: what it sends and receives."""
+    """Build the AsyncAPI send and receive operations from the system's point of view."""
     operations: dict[str, Any] = {
         "submit": {
             "action": "send",

@@ -1,4 +1,4 @@
-"""Checks who published a message, and whether it has the expected form. Pure functions.
+"""Verify the publisher and the format of incoming AMQP messages.
 
 RabbitMQ compares the property ``user_id`` with the connection's user where it is set, and only the
 system's own user may enter its virtual host. Both must name the same user; headers are never
@@ -22,7 +22,7 @@ T = TypeVar("T")
 
 
 def demand_user(message: ReceivedMessage, account: str) -> None:
-    """Check that RabbitMQ vouches for this user as the message's publisher.
+    """Check that a message's broker-verified ``user_id`` is the expected account.
 
     Raises:
         AxisError: ``amqp.user-missing``: the message has no ``user_id``.
@@ -58,7 +58,7 @@ def read_submission(message: ReceivedMessage, *, inline_bytes: int) -> bytes | R
 
 
 def read_request(message: ReceivedMessage) -> Request:
-    """Return the parsed request.
+    """Parse an AMQP message into the request type that its routing key names.
 
     Raises:
         AxisError: it is not a valid request.

@@ -1,4 +1,4 @@
-"""The commands ``axis hub`` and ``axis system provision``: the AMQP API and its accounts."""
+"""The ``axis hub`` and ``axis system provision`` commands for the AMQP API."""
 
 from __future__ import annotations
 
@@ -144,15 +144,15 @@ def _show(
 
 
 def _demand_amqp(session: Session, system_id: str) -> None:
-    """Check that the directory has the system as one that receives by AMQP."""
+    """Check that a system is registered in the directory as receiving by AMQP."""
     from axis.directory.values import ReceivesBy
     from axis.services.deliveries.notices import way_of_system
 
-    way = way_of_system(session.engine, system_id)
-    if way is None:
+    receives_by = way_of_system(session.engine, system_id)
+    if receives_by is None:
         raise AxisError("system.unknown", system_id=system_id)
-    if way is not ReceivesBy.AMQP:
-        raise AxisError("amqp.not-by-amqp", system_id=system_id, got=way.value)
+    if receives_by is not ReceivesBy.AMQP:
+        raise AxisError("amqp.not-by-amqp", system_id=system_id, got=receives_by.value)
 
 
 def _axis_user(settings: Settings) -> str:

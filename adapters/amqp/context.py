@@ -1,4 +1,4 @@
-"""Resources of the hub that outlive a connection to RabbitMQ: database, stored bytes, settings."""
+"""The hub's database, body store and settings, which outlive a RabbitMQ connection."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ THREADS: Final = 12
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HubContext:
-    """The database, the stored bytes and the settings."""
+    """The database, body store and settings shared by all sessions of the hub."""
 
     settings: Settings
     engine: sa.Engine
@@ -40,7 +40,7 @@ class HubContext:
     calls: Calls
     receipts: ReceiptSource
     clock: Callable[[], datetime] = lambda: datetime.now(UTC)
-    watch: Watcher = unwatched  #: sees all answers
+    watch: Watcher = unwatched  #: observes every response and event
 
     def account(self, system_id: str) -> str:
         """Return the name of a system's user and virtual host."""
@@ -48,7 +48,10 @@ class HubContext:
 
 
 class Executors:
-    """Executes the reads and delivery steps of all systems, many in one transaction."""
+    """The batch executors that combine body lookups and delivery steps of all systems.
+
+    Each batch runs in one transaction.
+    """
 
     def __init__(self, context: HubContext) -> None:
         async def find(requests: Sequence[BodyRequest]) -> Sequence[DeliveryWithBody | AxisError]:
@@ -64,7 +67,7 @@ class Executors:
 
 
 def open_context(settings: Settings, *, watch: Watcher = unwatched) -> HubContext:
-    """Open the installation that the settings name.
+    """Open the database, body store and ledger key that the hub needs.
 
     Raises:
         SchemaOutdatedError: the database schema does not match this version.

@@ -6,6 +6,6 @@ from axis.errors import AxisError
 
 
 class GivenUpError(AxisError):
-    """A message came back so often that the door tries it no more; nothing of it was accepted."""
+    """A message exceeded the redelivery limit and was refused without being accepted."""
 
     code = "amqp.given-up"

@@ -1,4 +1,4 @@
-"""Forwards delivery notices from the axis's queues to a system's queues, as fast as it consumes.
+"""Forward delivery notices to a system's queues at the rate at which it consumes them.
 
 Notices stay in the axis's queue until the system consumes them, up to a limit. The scheduler sees
 that this queue is not empty and therefore publishes no duplicates. Delivery is at least once; use
@@ -41,12 +41,12 @@ _PRESENCE_EVERY: Final = timedelta(minutes=5)
 
 
 class Forwarder:
-    """Forwards notices from the axis's queues to one system's queues."""
+    """A task that forwards delivery notices from the axis's queues to one system's queues."""
 
     def __init__(
         self, system_id: str, context: HubContext, *, inner: Channel, outer: Channel, outbox: Outbox
     ) -> None:
-        """Keep the channels.
+        """Initialize the forwarder with its channels.
 
         Args:
             system_id: the system that is notified.
@@ -62,7 +62,7 @@ class Forwarder:
         self._outbox = outbox
 
     async def serve(self, stop: asyncio.Event) -> None:
-        """Forward until ``stop`` is set; poll less often while no notices come.
+        """Forward notices until ``stop`` is set, polling less often while idle.
 
         Raises:
             BusUnavailableError: the connection is lost; unacknowledged notices are forwarded again.
@@ -82,13 +82,13 @@ class Forwarder:
             await pause(stop, 0 if forwarded else pause_s)
 
     async def _note_consumer(self, now: datetime) -> None:
-        """Count a system that consumes its queue as having called, even if nothing comes."""
+        """Record a system as active if it has a consumer on its queue, even without traffic."""
         target = await self._outer.queue_declare(deliveries_queue(Lane.NORMAL), passive=True)
         if target.consumer_count:
             self._context.calls.note(self._system_id, DOOR, now)
 
     async def _forward(self, lane: Lane) -> int:
-        """Forward the next notices of a lane, if the system consumes them; return how many."""
+        """Forward the next notices of a lane if the system has a consumer, and count them."""
         source = system_queue(self._system_id, lane)
         queued = await self._inner.queue_declare(source, passive=True)
         if not queued.message_count:
@@ -118,9 +118,9 @@ class Forwarder:
             await self._inner.basic_ack(tag)
         return len(notices)
 
-    async def _get(self, queue: str, most: int) -> list[tuple[int, DeliveryNotice]]:
+    async def _get(self, queue: str, limit: int) -> list[tuple[int, DeliveryNotice]]:
         found: list[tuple[int, DeliveryNotice]] = []
-        while len(found) < most:
+        while len(found) < limit:
             message = await self._inner.basic_get(queue)
             if not isinstance(message.delivery, aiormq.spec.Basic.GetOk):
                 break

@@ -1,4 +1,4 @@
-"""The hub process: serves the AMQP API to every system that receives by AMQP."""
+"""Run the hub process, which serves the AMQP API to every system that receives by AMQP."""
 
 from __future__ import annotations
 
@@ -39,7 +39,10 @@ class _Served:
 
 @dataclass(slots=True)
 class Hub:
-    """Serves all systems; several hubs on several hosts compete for the same queues."""
+    """The AMQP gateway process that runs one session for each connected system.
+
+    Several hubs on different hosts can compete for the same queues.
+    """
 
     context: HubContext
     _served: dict[str, _Served] = field(default_factory=dict)
@@ -50,7 +53,7 @@ class Hub:
         return served.session.outbox if served else None
 
     async def run(self, stop: asyncio.Event) -> None:
-        """Serve until ``stop`` is set; wait and reconnect after outages.
+        """Serve the AMQP API until ``stop`` is set, reconnecting after outages.
 
         Raises:
             AxisError: with fault AXIS or INPUT, for errors that waiting does not resolve.
@@ -107,7 +110,7 @@ class Hub:
     async def _update_sessions(
         self, inner: AbstractConnection, intake: Intake, executors: Executors
     ) -> None:
-        """Serve exactly the systems that the directory lists now as receiving by AMQP."""
+        """Start and stop sessions to match the systems that currently receive by AMQP."""
         try:
             wanted = await asyncio.to_thread(systems_by, self.context.engine, ReceivesBy.AMQP)
         except DatabaseUnavailableError as error:
@@ -142,7 +145,10 @@ class Hub:
 
 
 def work(settings: Settings, *, watch: Watcher = unwatched) -> None:
-    """Run the hub in this process until SIGTERM or SIGINT; ``watch`` sees all answers."""
+    """Run the hub in this process until SIGTERM or SIGINT.
+
+    ``watch`` is called for every response and event.
+    """
     hub = Hub(open_context(settings, watch=watch))
 
     async def serve(stop: asyncio.Event) -> None:

@@ -1,4 +1,4 @@
-"""Consumes one queue and handles each message in its own task, with the user who published it."""
+"""Consume one queue and handle each message in its own task."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class ReceivedMessage:
     routing_key: str
     delivery_tag: int
     tries: int  #: how often RabbitMQ delivered it before
-    user_id: str | None  #: where it is set, RabbitMQ has compared it with the connection's user
+    user_id: str | None  #: if set, RabbitMQ has checked it against the connection's user
     message_id: str | None
     correlation_id: str | None
     reply_to: str | None
@@ -35,12 +35,12 @@ class ReceivedMessage:
 
     @property
     def name(self) -> str | None:
-        """The id by which answers refer to this message."""
+        """The correlation id or message id by which responses refer to this message."""
         return self.correlation_id or self.message_id
 
 
 class Inbox:
-    """One queue on one channel; at most ``prefetch`` messages are handled at once."""
+    """A consumer of one queue that handles at most ``prefetch`` messages concurrently."""
 
     def __init__(self, channel: Channel, queue: str, *, prefetch: int) -> None:
         self._channel = channel
@@ -51,7 +51,7 @@ class Inbox:
     async def serve(
         self, work: Callable[[ReceivedMessage], Awaitable[None]], stop: asyncio.Event
     ) -> None:
-        """Pass every message to ``work`` until ``stop`` is set, then finish the messages begun.
+        """Pass every message to ``work`` until ``stop`` is set, then await the running tasks.
 
         Raises:
             BusUnavailableError: the channel is closed; unacknowledged messages are redelivered.
@@ -95,7 +95,7 @@ class Inbox:
         return not answer.message_count
 
     async def give_back(self, arrived: ReceivedMessage) -> None:
-        """Requeue a message that cannot be handled now; RabbitMQ delivers it again."""
+        """Requeue a message that cannot be handled now, so that RabbitMQ redelivers it."""
         await self._channel.basic_nack(arrived.delivery_tag, requeue=True)
 
     async def _receive(self, message: DeliveredMessage) -> None:

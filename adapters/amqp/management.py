@@ -15,10 +15,10 @@ _MISSING: Final = 404
 
 
 class Management:
-    """The management API, used as one administrator."""
+    """A client for RabbitMQ's management API, authenticated as one administrator."""
 
     def __init__(self, url: str) -> None:
-        """Keep the API's address: ``http(s)://USER:PASSWORD@HOST:PORT``."""
+        """Initialize the client from a URL of the form ``http(s)://USER:PASSWORD@HOST:PORT``."""
         parts = urlsplit(url)
         self.user: Final = unquote(parts.username or "guest")
         host = parts.hostname or ""
@@ -42,8 +42,8 @@ class Management:
         Raises:
             AxisError: ``amqp.management``: the API does not answer, or refuses the request.
         """
-        answer = self._ask("GET", path, None)
-        return None if answer is None else answer.json()
+        response = self._ask("GET", path, None)
+        return None if response is None else response.json()
 
     def put(self, path: str, body: object) -> None:
         """Create or replace the resource at a path.
@@ -54,7 +54,7 @@ class Management:
         self._ask("PUT", path, body)
 
     def delete(self, path: str) -> None:
-        """Delete the resource at a path; an absent one is no error.
+        """Delete the resource at a path if it exists.
 
         Raises:
             AxisError: ``amqp.management``: the API does not answer, or refuses the request.
@@ -64,12 +64,12 @@ class Management:
     def _ask(self, method: str, path: str, body: object) -> httpx.Response | None:
         command = f"{method} {path}"
         try:
-            answer = self._client.request(method, path, json=body)
+            response = self._client.request(method, path, json=body)
         except httpx.HTTPError as error:
             raise AxisError("amqp.management", command=command, reason=str(error)) from error
-        if answer.status_code == _MISSING:
+        if response.status_code == _MISSING:
             return None
-        if answer.is_error:
-            reason = f"{answer.status_code} {answer.text[:200]}"
+        if response.is_error:
+            reason = f"{response.status_code} {response.text[:200]}"
             raise AxisError("amqp.management", command=command, reason=reason)
-        return answer
+        return response

@@ -34,7 +34,7 @@ def request_key(name: str) -> str:
 
 
 def deliveries_queue(lane: Lane) -> str:
-    """Return the queue for a lane's delivery notices; it is also their routing key."""
+    """Return the queue name, which is also the routing key, for a lane's delivery notices."""
     return f"axis.deliveries.{lane.value}"
 
 

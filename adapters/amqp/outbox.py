@@ -1,4 +1,4 @@
-"""Publishes deliveries, events and answers to a system."""
+"""Publish deliveries, events and responses to a system."""
 
 from __future__ import annotations
 
@@ -23,16 +23,16 @@ PERSISTENT: Final = 2
 
 _encoder: Final = msgspec.json.Encoder()
 
-#: Sees what a system is told: the request that is answered, or for events None; and the answer.
+#: Observes outgoing messages. It receives the request (None for events), the type and the body.
 Watcher = Callable[[ReceivedMessage | None, str, bytes], None]
 
 
 def unwatched(_request: ReceivedMessage | None, _kind: str, _body: bytes) -> None:
-    """See nothing."""
+    """Ignore an outgoing message (the default observer)."""
 
 
 class Outbox:
-    """A channel with publisher confirms in a system's virtual host."""
+    """A publisher of messages to one system, on a channel with publisher confirms."""
 
     def __init__(self, channel: Channel, *, timeout_s: float, watch: Watcher = unwatched) -> None:
         self._channel = channel
@@ -40,33 +40,33 @@ class Outbox:
         self._watch = watch
 
     async def event(self, event: Event, *, about: str | None) -> None:
-        """Publish an event to the system's queue; on return RabbitMQ has confirmed it.
+        """Publish an event to the system's queue and wait for RabbitMQ's confirmation.
 
         Raises:
-            PublishUnconfirmedError: the queue is full, or RabbitMQ is away.
+            PublishUnconfirmedError: the queue is full, or RabbitMQ is unavailable.
         """
         kind, body = str(event.__struct_config__.tag), _encoder.encode(event)
         self._watch(None, kind, body)
         await self._publish(body, EVENT, message_type=kind, correlation_id=about)
 
     async def delivery(self, delivery: Delivery) -> None:
-        """Publish a delivery notice to the system; on return RabbitMQ has confirmed it.
+        """Publish a delivery notice to the system and wait for RabbitMQ's confirmation.
 
         Raises:
-            PublishUnconfirmedError: the queue is full, or RabbitMQ is away.
+            PublishUnconfirmedError: the queue is full, or RabbitMQ is unavailable.
         """
         queue, name = deliveries_queue(Lane(delivery.priority_lane)), str(delivery.delivery_id)
         body = _encoder.encode(delivery)
         await self._publish(body, queue, message_type="delivery", message_id=name)
 
     async def answer(self, request: ReceivedMessage, event: Event) -> None:
-        """Send an answer to the requester; if it no longer waits, it repeats the request."""
+        """Send a response to the requester, which repeats the request if the response is lost."""
         await self._reply(request, _encoder.encode(event), JSON, event.__struct_config__.tag, {})
 
     async def piece(
         self, request: ReceivedMessage, body: bytes, headers: Mapping[str, Any]
     ) -> None:
-        """Answer with a piece of a package's bytes."""
+        """Respond to a fetch request with a chunk of the requested content."""
         await self._reply(request, body, PACKAGE, "piece", headers)
 
     async def _reply(
@@ -120,7 +120,7 @@ def has_reply(request: ReceivedMessage) -> bool:
 
 
 def demand_reply(request: ReceivedMessage) -> None:
-    """Check that a request can be answered with bytes or a receipt.
+    """Check that a request has a valid reply address.
 
     Raises:
         AxisError: ``amqp.reply-missing``: it names no accepted reply address.
@@ -130,7 +130,7 @@ def demand_reply(request: ReceivedMessage) -> None:
 
 
 def why_of(refusal: Refusal) -> Why:
-    """Return a refusal in the form that the AMQP API sends."""
+    """Convert a refusal to the error structure of the AMQP API."""
     place = refusal.place
     return Why(
         code=refusal.code,

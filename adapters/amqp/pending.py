@@ -1,4 +1,4 @@
-"""Keeps unanswered submissions in a RabbitMQ queue from their acceptance to their verdict.
+"""Track submissions that await their verdict in a RabbitMQ queue.
 
 A submission is acknowledged as soon as the relay has its notice. This queue records that its sender
 still waits for an answer, so that a verdict is reported reliably even if it takes hours.
@@ -25,7 +25,7 @@ _DELIVERY_LIMIT: Final = 1_000_000
 
 
 class Pending(msgspec.Struct, frozen=True, kw_only=True):
-    """A package for whose verdict a system waits."""
+    """A queue entry for a submitted package whose sender is waiting for the verdict."""
 
     package_id: UUID
     system_id: str
@@ -39,7 +39,7 @@ _decoder: Final = msgspec.json.Decoder(ready(Pending))
 
 
 async def declare_pending(channel: AbstractChannel) -> None:
-    """Declare the queue; this is idempotent."""
+    """Declare the queue of pending submissions, idempotently."""
     await channel.queue_declare(
         PENDING_QUEUE,
         durable=True,
@@ -54,7 +54,7 @@ async def declare_pending(channel: AbstractChannel) -> None:
 
 
 def parse_pending(body: bytes) -> Pending:
-    """Parse an entry of the queue.
+    """Parse an entry of the pending submissions queue.
 
     Raises:
         msgspec.MsgspecError: it is not a valid entry.
@@ -63,12 +63,12 @@ def parse_pending(body: bytes) -> Pending:
 
 
 def encode_pending(pending: Pending) -> bytes:
-    """Return an entry as JSON."""
+    """Encode a pending submission as JSON."""
     return _encoder.encode(pending)
 
 
 async def add_pending(publisher: Publisher, pending: Pending) -> None:
-    """Record that a submission still needs an answer; on return RabbitMQ has confirmed it.
+    """Publish a pending submission to its queue and wait for RabbitMQ's confirmation.
 
     Raises:
         PublishUnconfirmedError: RabbitMQ did not confirm it.

@@ -1,6 +1,6 @@
-"""Creates or repairs a system's account in RabbitMQ: makes a plan first, then applies its steps.
+"""Plan and apply the changes that create or repair a system's RabbitMQ account.
 
-The plan compares the present state with the wanted one. Applying it again therefore changes
+The plan compares the current state with the desired state. Applying it again therefore changes
 nothing, and permissions that were widened by hand are shown and reset.
 """
 
@@ -34,7 +34,7 @@ NOTHING: Final = "^$"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Grant:
-    """Permissions in RabbitMQ's form: regular expressions over resource names."""
+    """A set of RabbitMQ permissions, as regular expressions over resource names."""
 
     configure: str
     write: str
@@ -46,13 +46,13 @@ def _one_of(*names: str) -> str:
 
 
 #: A system's user may publish to one exchange and consume three queues; it may configure nothing.
-#: Answers use RabbitMQ's direct reply-to, which needs no permission.
+#: Responses use RabbitMQ's direct reply-to, which needs no permission.
 SYSTEM: Final = Grant(
     configure=NOTHING,
     write=_one_of(IN_EXCHANGE),
     read=_one_of(*(deliveries_queue(lane) for lane in Lane), EVENTS),
 )
-#: The routing keys with which it may publish.
+#: The routing keys with which a system's user may publish.
 SYSTEM_TOPICS: Final = {
     "exchange": IN_EXCHANGE,
     "write": _one_of(SUBMIT, *(request_key(name) for name in REQUEST_TYPES)),
@@ -67,7 +67,7 @@ VHOST_LIMITS: Final[Mapping[str, int]] = {"max-connections": 48, "max-queues": 1
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Step:
-    """One resource of the account: its present state, and the change that is needed."""
+    """The current state and the planned change of one resource of a RabbitMQ account."""
 
     what: str
     action: Literal["create", "change", "remove", "keep"]
@@ -80,7 +80,7 @@ class Step:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Account:
-    """The wanted state of an account."""
+    """The desired state of a system's RabbitMQ account."""
 
     name: str  #: name of the user and of its virtual host
     axis_user: str  #: the axis's own user, which serves the virtual host
@@ -103,7 +103,7 @@ def has_user(management: Management, name: str) -> bool:
 
 
 def plan_account(management: Management, account: Account) -> Sequence[Step]:
-    """Return the steps that lead to the wanted account, including those that change nothing.
+    """Return the steps that bring an account to the desired state, including no-op steps.
 
     Raises:
         AxisError: ``amqp.management``: the API does not answer.
@@ -126,7 +126,9 @@ def plan_removal(management: Management, name: str) -> Sequence[Step]:
 
 
 def apply_steps(management: Management, steps: Sequence[Step]) -> None:
-    """Apply the steps in order; after an interruption, a new plan completes the rest.
+    """Apply the provisioning steps in order.
+
+    After an interruption, a new plan completes the remaining changes.
 
     Raises:
         AxisError: ``amqp.management``: RabbitMQ refused a step.
@@ -178,7 +180,9 @@ def _steps(management: Management, account: Account) -> Iterator[Step]:
 
 
 def _exchange(key: str, visitor: str | None) -> Iterator[Step]:
-    """Declare the exchange for topic permissions, which RabbitMQ 4.3 refuses on an absent exchange.
+    """Yield the steps that declare the exchange needed for topic permissions.
+
+    RabbitMQ 4.3 refuses topic permissions on an exchange that does not exist.
 
     Args:
         key: the virtual host, quoted.
@@ -218,7 +222,7 @@ def _user(management: Management, account: Account) -> Iterator[Step]:
 def _foreign(
     management: Management, account: Account, permissions: Mapping[str, str], *, entered: bool
 ) -> Iterator[Step]:
-    """Remove other users' access to this virtual host, and this user's access to others."""
+    """Yield steps that revoke other users' access to a vhost and its user's access elsewhere."""
     key, own_users = _q(account.name), {account.name, account.axis_user}
     others = set(permissions) - own_users
     if entered and management.user not in own_users:
@@ -244,9 +248,9 @@ def _limits(management: Management, name: str) -> Iterator[Step]:
 
 
 def _bytes_of_queues(management: Management, name: str) -> Step:
-    """Bound by bytes the queues that were declared with a number of messages only.
+    """Plan a policy that limits the size in bytes of queues that have only a length limit.
 
-    A policy does that for existing queues too, whose arguments cannot change.
+    A policy also applies to existing queues, whose arguments cannot change.
     """
     path, rules = f"/policies/{_q(name)}/axis-bytes", {"max-length-bytes": SUBMISSIONS_BYTES}
     pattern = _one_of(REQUESTS, PARKED)

@@ -1,4 +1,4 @@
-"""Handles a system's requests: fetch bytes, confirm or refuse a delivery, get a receipt."""
+"""Handle a system's AMQP requests to fetch, confirm or refuse a delivery or get a receipt."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _PAUSE_S = 1.0
 
 
 class Requests:
-    """Handles the requests of one system."""
+    """The handler for the AMQP requests of one system."""
 
     def __init__(
         self,
@@ -46,7 +46,7 @@ class Requests:
         self._outbox = outbox
 
     async def handle(self, message: ReceivedMessage) -> None:
-        """Answer one request; repeating a request has no further effect."""
+        """Handle one AMQP request idempotently."""
         try:
             if message.tries >= TRIES:
                 raise GivenUpError(tries=message.tries)
@@ -89,9 +89,9 @@ class Requests:
             digest, size = part.digest, part.size_bytes
         if fetch.offset and fetch.offset >= size:
             raise AxisError("amqp.offset", size=size, got=fetch.offset)
-        # 2. Read the bytes; with the first piece, verify the digest of the whole.
+        # 2. Read the bytes. For the first chunk, verify the digest of the whole body.
         piece = await asyncio.to_thread(self._read, digest, fetch.offset)
-        # 3. Record the fetch. If the answer is lost after this, the system fetches again.
+        # 3. Record the fetch. If the response is lost after this, the system fetches again.
         if found.delivery.state not in (State.FETCHED, State.CONFIRMED):
             await self._step(fetch.delivery_id, Step.FETCH)
         headers = {
@@ -104,15 +104,15 @@ class Requests:
         await self._outbox.piece(message, piece, headers)
 
     def _read(self, digest: bytes, offset: int) -> bytes:
-        bodies, most = self._context.bodies, self._context.settings.hub.piece_bytes
+        bodies, max_bytes = self._context.bodies, self._context.settings.hub.piece_bytes
         if offset == 0:
             bodies.check(digest)
         found = bytearray()
         for piece in bodies.stream(digest, start=offset):
             found += piece
-            if len(found) >= most:
+            if len(found) >= max_bytes:
                 break
-        return bytes(found[:most])
+        return bytes(found[:max_bytes])
 
     async def _step(self, delivery_id: UUID, step: Step, *, why: str | None = None) -> Delivery:
         request = StepRequest(

@@ -1,4 +1,4 @@
-"""The AMQP API's JSON messages; their names and fields are public (``amqp.asyncapi.yaml``).
+"""The JSON messages of the AMQP API, as published in ``amqp.asyncapi.yaml``.
 
 A package itself travels as its exact bytes, never inside JSON.
 """
@@ -21,11 +21,11 @@ PACKAGE: Final = "application/xml"
 
 
 class _FromSystem(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A message from a system; unknown fields are refused, so that misspelt ones are noticed."""
+    """The base class of messages from a system, which rejects unknown or misspelt fields."""
 
 
 class _FromAxis(Struct, frozen=True, kw_only=True):
-    """A message from the axis; fields may be added, and readers ignore unknown ones."""
+    """The base class of messages from the axis, in which readers must ignore unknown fields."""
 
 
 # --- messages from a system, published to axis.in ---

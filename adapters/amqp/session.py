@@ -1,4 +1,4 @@
-"""Serves one system at the hub: opens its virtual host, and opens it again after an outage."""
+"""Serve one system at the hub through its virtual host, reconnecting after outages."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _PAUSE_MOST_S = 30.0
 
 
 class SystemSession:
-    """Serves one system; its errors do not affect other systems."""
+    """The hub's session with one system, whose errors do not affect other systems."""
 
     def __init__(
         self,
@@ -124,7 +124,7 @@ class SystemSession:
 
 
 async def run_until_one_ends(stop: asyncio.Event, *works: Coroutine[object, object, None]) -> None:
-    """Run all tasks until one ends; then stop the others and raise the first error."""
+    """Run coroutines until one finishes, then stop the others and raise the first error."""
     tasks = [asyncio.ensure_future(work) for work in works]
     try:
         await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)

@@ -1,4 +1,4 @@
-"""Accepts packages that a system publishes, on behalf of that system only."""
+"""Accept the packages that a system publishes, on behalf of that system only."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ log = logging.getLogger(__name__)
 
 DOOR: Final = "amqp"
 
-#: After so many redeliveries a message is refused instead of tried again.
+#: Number of redeliveries after which a message is refused instead of retried.
 TRIES: Final = 20
 
 _PAUSE_FIRST_S: Final = 0.5
@@ -34,14 +34,14 @@ _PAUSE_MOST_S: Final = 15.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Intake:
-    """What is needed to hand packages to the relay."""
+    """The publisher and backpressure check needed to pass packages to the relay."""
 
     publisher: Publisher
     backpressure: Backpressure
 
 
 class Submissions:
-    """Handles the submissions of one system."""
+    """The handler for the packages that one system submits by AMQP."""
 
     def __init__(
         self, system_id: str, context: HubContext, intake: Intake, inbox: Inbox, outbox: Outbox
@@ -54,7 +54,7 @@ class Submissions:
         self._outbox = outbox
 
     async def handle(self, message: ReceivedMessage) -> None:
-        """Handle one message: hand its package to the relay, or refuse it with an error code.
+        """Pass the package in a message to the relay, or refuse it with an error code.
 
         Raises:
             BusUnavailableError, PublishUnconfirmedError: RabbitMQ redelivers the message.
@@ -72,11 +72,10 @@ class Submissions:
             #    the same bytes from the same system are the same package.
             ticket = await self._submit(submission)
         except AxisError as error:
-            # If the axis accepts nothing for long, the sender is told to retry; nothing was
-            # accepted then.
+            # After a long outage the sender is asked to retry. Nothing was accepted in that case.
             await self._refuse(message, error)
             return
-        # 3. Record that an answer is due. From here the verdict is reported without the message.
+        # 3. Record the pending submission. The verdict can now be reported without the message.
         pending = Pending(
             package_id=ticket.package_id,
             system_id=self._system_id,
@@ -94,10 +93,10 @@ class Submissions:
         await self._inbox.acknowledge(message)
 
     async def _submit(self, submission: bytes | Reference) -> Ticket:
-        """Submit a package; wait and retry on temporary errors.
+        """Submit a package, retrying temporary errors for a limited time.
 
         RabbitMQ requeues a message that is not acknowledged within 30 minutes, and the sender needs
-        an answer.
+        a response.
         """
         loop = asyncio.get_running_loop()
         until, pause = loop.time() + self._context.settings.hub.held_s, _PAUSE_FIRST_S
@@ -128,7 +127,7 @@ class Submissions:
         )
 
     def _find(self, reference: Reference) -> bytes:
-        """Return the digest of bytes that this system uploaded; another system's are not found.
+        """Return the digest of a referenced upload, which must belong to this system.
 
         Raises:
             AxisError: ``amqp.reference-unknown``: it uploaded no such bytes, or they were deleted.

@@ -1,4 +1,4 @@
-"""Declares the exchanges and queues in a system's virtual host; systems declare nothing."""
+"""Declare the exchanges and queues in a system's virtual host on its behalf."""
 
 from __future__ import annotations
 
@@ -32,10 +32,10 @@ DELIVERIES_LENGTH: Final = 10_000
 
 
 async def declare_account(channel: AbstractChannel) -> None:
-    """Declare a system's exchanges and queues; this is idempotent.
+    """Declare a system's exchanges and queues, idempotently.
 
-    All queues are bounded and reject publishes when full: a system that sends more than the axis
-    accepts notices it by its publisher confirms, and one that consumes nothing fills only its own
+    All queues are bounded and reject publishes when full. A system that sends more than the axis
+    accepts sees this in its publisher confirms. A system that consumes nothing fills only its own
     queues.
     """
     await channel.exchange_declare(IN_EXCHANGE, exchange_type="topic", durable=True)

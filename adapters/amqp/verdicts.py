@@ -1,4 +1,4 @@
-"""Reports the verdicts on submitted packages to their senders, each at least once."""
+"""Report the verdict on each submitted package to its sender at least once."""
 
 from __future__ import annotations
 
@@ -34,10 +34,10 @@ LOOK_S: Final = 0.05
 #: How long (s) an entry is held before it is moved to the end of the queue.
 HELD_MOST_S: Final = 300.0
 
-#: Answers due for longer are also recorded in the database, in case RabbitMQ loses its data.
+#: Submissions pending for longer are also saved in the database, in case RabbitMQ loses its data.
 RECORDED_AFTER: Final = timedelta(seconds=5)
 
-#: How long an older refusal of the same bytes is not taken for the new verdict.
+#: How long an earlier refusal of the same bytes is ignored while waiting for the new verdict.
 _NEW_ANSWER: Final = timedelta(minutes=1)
 
 
@@ -53,7 +53,10 @@ class _DueAnswer:
 
 
 class Verdicts:
-    """Waits for the verdicts of all systems together, with one database query for all."""
+    """A task that polls the verdicts of all pending submissions and reports them.
+
+    One database query covers all systems.
+    """
 
     def __init__(
         self,
@@ -68,10 +71,10 @@ class Verdicts:
         self._outbox_of = outbox_of
         self._due: dict[int, _DueAnswer] = {}
         self._has_work = asyncio.Event()
-        self._reported: list[UUID] = []  #: to be removed from the database's due answers
+        self._reported: list[UUID] = []  #: reported verdicts, to be removed from the database
 
     async def restore(self) -> None:
-        """Reload the due answers from the database if RabbitMQ has lost their queue.
+        """Reload the pending submissions from the database if RabbitMQ has lost their queue.
 
         Raises:
             DatabaseUnavailableError, PublishUnconfirmedError: call again.
@@ -114,7 +117,7 @@ class Verdicts:
             await asyncio.sleep(LOOK_S)
 
     async def _report_one(self, answer: _DueAnswer) -> None:
-        """Report a verdict if it is there; move an entry that waited long to the queue's end."""
+        """Report a submission's verdict if available, or requeue it after a long wait."""
         now = asyncio.get_running_loop().time()
         event = self._event(answer, now)
         outbox = self._outbox_of(answer.pending.system_id)
@@ -183,9 +186,9 @@ class Verdicts:
         )
 
     def _read_verdicts(self) -> None:
-        """Query the database for the verdicts and receipts that are waited for."""
+        """Query the database for the verdicts and receipts of the pending submissions."""
         due = list(self._due.values())
-        unjudged = {answer.pending.package_id for answer in due if answer.verdict is None}
+        pending_ids = {answer.pending.package_id for answer in due if answer.verdict is None}
         late = [answer for answer in due if self._is_late(answer)]
         owed = [
             (answer.pending.notice, encode_pending(answer.pending).decode())
@@ -194,7 +197,7 @@ class Verdicts:
         ]
         answered = list(self._reported)
         context = self._context
-        packages = read_verdicts(context.engine, unjudged, owed=owed, answered=answered)
+        packages = read_verdicts(context.engine, pending_ids, owed=owed, answered=answered)
         del self._reported[: len(answered)]
         for answer in late:
             answer.is_recorded = True

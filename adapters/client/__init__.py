@@ -1,9 +1,9 @@
-"""Client library for the HTTP API in Python: synchronous and asynchronous.
+"""The synchronous and asynchronous Python client library for the HTTP API.
 
-The library verifies a package before it returns it: the digest, the signature against the office's
-own trust settings, that the sender signed this address, and receipts against the log's key and the
-last checkpoint seen. :class:`Client` and :class:`AsyncClient` have the same methods; the logic is
-in :mod:`.flows`, which does no input or output.
+The library verifies a package before it returns it. It checks the digest, the signature against the
+office's own trust settings, and that the sender signed this address. Receipts are checked against
+the log's key and the last checkpoint seen. :class:`Client` and :class:`AsyncClient` have the same
+methods. Their logic is in :mod:`.flows`, which does no I/O.
 """
 
 from __future__ import annotations

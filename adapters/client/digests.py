@@ -1,4 +1,4 @@
-"""Computes the size and SHA-256 of a file or bytes before sending."""
+"""Compute the size and SHA-256 of a file or byte string before sending it."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from adapters.client.exchange import PIECE
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Measured:
-    """A file or bytes to send, with size and digest."""
+    """A file or byte string to send, with its size and SHA-256 digest."""
 
     what: Path | bytes
     size_bytes: int
@@ -19,7 +19,7 @@ class Measured:
 
 
 def measure(what: Path | bytes) -> Measured:
-    """Return size and digest; a file is read in pieces."""
+    """Compute the size and SHA-256 of a file or byte string, reading files in chunks."""
     if isinstance(what, bytes):
         return Measured(what=what, size_bytes=len(what), sha256=hashlib.sha256(what).digest())
     size, hasher = 0, hashlib.sha256()

@@ -7,7 +7,7 @@ from axis.errors import AxisError, Fault, Lang
 
 
 class ProblemError(AxisError):
-    """The axis refused; ``code``, the fault and the words are the axis's own."""
+    """An error response from the axis, with the server's error code, fault and messages."""
 
     code = "client.refused"
 
@@ -26,31 +26,31 @@ class ProblemError(AxisError):
 
 
 class UnreachableError(AxisError):
-    """The axis did not answer, however often it was asked."""
+    """The axis did not respond, even after retries."""
 
     code = "client.unreachable"
 
 
 class NotAddressedError(AxisError):
-    """The sender did not sign this address: the delivery is not for whom it was delivered to."""
+    """The address of a delivery is not among the recipients that the sender signed."""
 
     code = "client.not-addressed"
 
 
 class NotOursError(AxisError):
-    """The delivery is to an office that is none of ours."""
+    """The delivery is addressed to an office that this client is not configured for."""
 
     code = "client.not-ours"
 
 
 class NotYetSignedError(AxisError):
-    """A step is recorded, and its receipt is not there yet."""
+    """A ledger entry exists, but its receipt has not been signed yet."""
 
     code = "client.receipt-pending"
 
 
 def words(error: AxisError, lang: Lang) -> tuple[str, str]:
-    """Return the error's message and next step; for a refusal by the axis, in the axis's words."""
+    """Return an error's message and hint, using the server's texts for a server error."""
     if isinstance(error, ProblemError):
         return error.problem.title, error.problem.hint
     return error.refusal.text(lang), error.refusal.hint(lang)

@@ -1,7 +1,7 @@
-"""Requests and answers as values, exchanged between a flow and the network code.
+"""Request and response objects passed between client flows and the HTTP transport.
 
-A flow is a generator that yields requests and receives answers. Flows hold all knowledge of the
-API; :mod:`.synchronous` and :mod:`.asynchronous` only transport.
+A flow is a generator that yields requests and receives responses. Flows hold all knowledge of the
+API. :mod:`.synchronous` and :mod:`.asynchronous` only provide the transport.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from axis.structs import describe_json_error, ready
 
 T = TypeVar("T")
 
-#: The largest answer that is not streamed into a file.
+#: Maximum size of a response body that is not streamed to a file.
 MOST_BYTES: Final = 64 * 1024 * 1024
 PIECE: Final = 256 * 1024
 #: The longest pause between two attempts, whatever Retry-After says.
@@ -34,20 +34,20 @@ BUSY: Final = frozenset({429, 502, 503, 504})
 
 @dataclass(slots=True)
 class Sink:
-    """A file that receives an answer's body; an interrupted download is resumed."""
+    """A file that receives a response body and supports resuming the download."""
 
     file: IO[bytes]
     etag: str | None = None
     size_bytes: int = 0
 
     def headers(self) -> dict[str, str]:
-        """Return the headers that request the rest of a body that is partly here."""
+        """Return the headers that request the remainder of a partly downloaded body."""
         if not self.size_bytes or self.etag is None:
             return {}
         return {"Range": f"bytes={self.size_bytes}-", "If-Range": self.etag}
 
     def begin(self, response: httpx.Response) -> None:
-        """Handle the head of an answer: append the rest, or start again with the whole body."""
+        """Prepare the file for a response, truncating it unless the response is partial."""
         if response.status_code != 206:
             self.file.seek(0)
             self.file.truncate()
@@ -55,14 +55,14 @@ class Sink:
         self.etag = response.headers.get("etag")
 
     def write(self, piece: bytes) -> None:
-        """Write a piece of the body."""
+        """Write a chunk of the response body to the file."""
         self.file.write(piece)
         self.size_bytes += len(piece)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Source:
-    """Bytes to send: a file from an offset on, or bytes in memory."""
+    """A request body, given as a byte range of a file or of an in-memory value."""
 
     what: Path | bytes
     start: int = 0
@@ -71,7 +71,7 @@ class Source:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Request:
-    """One HTTP request."""
+    """An HTTP request that a client flow yields to the transport."""
 
     method: str
     path: str
@@ -86,7 +86,7 @@ class Request:
 
     @property
     def call(self) -> str:
-        """Method and path, for messages."""
+        """The HTTP method and path, for use in error and log messages."""
         return f"{self.method} {self.path}"
 
     def content(self) -> bytes | None:
@@ -111,7 +111,7 @@ class Request:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answer:
-    """An HTTP answer."""
+    """An HTTP response that the transport passes to a client flow."""
 
     status: int
     headers: Mapping[str, str]  #: names are case-insensitive
@@ -119,7 +119,7 @@ class Answer:
     call: str
 
     def read(self, kind: type[T]) -> T:
-        """Return the answer's JSON as a value of a type.
+        """Decode the JSON body of the response as the given type.
 
         Raises:
             AxisError: ``client.answer-unreadable``: the JSON does not match the API.
@@ -137,13 +137,13 @@ Flow: TypeAlias = Generator[Request, Answer, T]
 
 @dataclass(frozen=True, slots=True)
 class Done(Generic[T]):
-    """The result of a flow that has ended."""
+    """The result of a completed client flow."""
 
     value: T
 
 
 def step(flow: Flow[T], news: Answer | AxisError | None = None) -> Request | Done[T]:
-    """Resume a flow with an answer or an error, and return its next request or its result."""
+    """Resume a flow with a response or an error, and return its next request or result."""
     try:
         if isinstance(news, AxisError):
             return flow.throw(news)
@@ -153,7 +153,7 @@ def step(flow: Flow[T], news: Answer | AxisError | None = None) -> Request | Don
 
 
 class BusyError(Exception):
-    """The axis asked for a later retry; never leaves the client."""
+    """An internal signal that the server asked the client to retry later."""
 
     def __init__(self, answer: Answer, wait: timedelta | None) -> None:
         super().__init__(answer.status)
@@ -162,7 +162,7 @@ class BusyError(Exception):
 
 
 def demand(request: Request, answer: Answer) -> Answer:
-    """Return the answer if the flow handles its status.
+    """Return the response if its status is successful or expected, and raise otherwise.
 
     Raises:
         BusyError: the request must be repeated later.
@@ -176,7 +176,7 @@ def demand(request: Request, answer: Answer) -> Answer:
 
 
 def retry_after(headers: Mapping[str, str]) -> timedelta | None:
-    """Return the wait that Retry-After asks for: seconds or an HTTP date (RFC 9110 §10.2.3)."""
+    """Parse the Retry-After header, given as seconds or an HTTP date (RFC 9110 §10.2.3)."""
     text = (headers.get("retry-after") or "").strip()
     if text.isascii() and text.isdecimal() and len(text) < 10:
         wait = timedelta(seconds=int(text))

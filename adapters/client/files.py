@@ -1,4 +1,4 @@
-"""Helpers of both clients for files and identifiers."""
+"""File and identifier helpers shared by the synchronous and asynchronous clients."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def part_file(path: Path) -> Iterator[IO[bytes]]:
 
 
 def pieces_of(source: Source) -> Iterator[bytes]:
-    """Yield the part of a file that is to be sent."""
+    """Yield the byte range of a file to upload, in chunks."""
     assert isinstance(source.what, Path)  # noqa: S101  bytes in memory are sent whole
     left = source.length
     with source.what.open("rb") as file:
@@ -42,7 +42,7 @@ def id_of(delivery: Delivery | UUID) -> UUID:
 
 
 def reporter_of(received: Received) -> str:
-    """Return our office's code, which sends the statuses about a document."""
+    """Return the code of the office that reports statuses about a received document."""
     if received.instead:
         return received.instead.served
     return received.delivery.office or received.delivery.address

@@ -1,6 +1,7 @@
-"""The client's operations without input or output: one generator for each.
+"""Implement each client operation as a generator that performs no network I/O.
 
-Comments mark the steps that matter after a crash or a lost answer; every operation can be repeated.
+Comments mark the steps that matter after a crash or a lost response. Every operation can be
+repeated.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ from axis.trust.values import SignedAttachment
 #: Attachments up to this size are sent in one request; larger ones in resumable pieces.
 WHOLE_BYTES: Final = 4 * 1024 * 1024
 PIECE_BYTES: Final = 4 * 1024 * 1024
-#: An upload is given up after so many consecutive interruptions without progress.
+#: An upload is abandoned after this many consecutive interruptions without progress.
 STUCK: Final = 5
 _TUS: Final = {"Tus-Resumable": "1.0.0"}
 
@@ -60,7 +61,7 @@ def submit(
         ProblemError: the axis refused it; ``problem.errors`` lists all errors.
     """
     digest = package.sha256.hex()
-    answer = yield Request(
+    response = yield Request(
         method="POST",
         path="/v1/packages",
         headers={
@@ -73,7 +74,7 @@ def submit(
         source=Source(what=package.what, length=package.size_bytes),
         wait_s=min(wait_s, 60),
     )
-    found = answer.read(Submission)
+    found = response.read(Submission)
     began = datetime.now(UTC)
     while found.state == "waiting":
         left = wait_s - (datetime.now(UTC) - began).total_seconds()
@@ -86,7 +87,9 @@ def submit(
 
 
 def verdict(package_id: UUID, sha256: str | None, *, wait_s: float = 0) -> Flow[Submission]:
-    """Return a package's state; ``sha256`` is needed until the axis has judged it.
+    """Fetch the state of a submitted package.
+
+    ``sha256`` is required until the axis has validated the package.
 
     Raises:
         ProblemError: the axis has no such package.
@@ -94,10 +97,10 @@ def verdict(package_id: UUID, sha256: str | None, *, wait_s: float = 0) -> Flow[
     query: dict[str, str | int] = {"wait": int(wait_s)}
     if sha256 is not None:
         query["sha256"] = sha256
-    answer = yield Request(
+    response = yield Request(
         method="GET", path=f"/v1/packages/{package_id}", query=query, wait_s=wait_s
     )
-    return answer.read(Submission)
+    return response.read(Submission)
 
 
 def sent_body(package_id: UUID, file: IO[bytes]) -> Flow[bytes]:
@@ -112,7 +115,7 @@ def sent_body(package_id: UUID, file: IO[bytes]) -> Flow[bytes]:
 
 
 def step_of(package_id: UUID, event: str) -> Flow[Proved | None]:
-    """Return a package's first ledger entry of a kind, or None.
+    """Return a package's first ledger entry with the given event type, or None.
 
     Raises:
         ProblemError: there is no such package.
@@ -132,9 +135,9 @@ def step_of(package_id: UUID, event: str) -> Flow[Proved | None]:
 
 
 def log_name() -> Flow[str]:
-    """Return the name of the present log, which is also the name of its key."""
-    answer = yield Request(method="GET", path="/v1/ledger/key")
-    return answer.content.decode("utf-8", "replace").strip().partition("+")[0]
+    """Fetch the name of the current ledger log, which is also the name of its key."""
+    response = yield Request(method="GET", path="/v1/ledger/key")
+    return response.content.decode("utf-8", "replace").strip().partition("+")[0]
 
 
 def sent(cursor: str | None, *, limit: int, open_only: bool) -> Flow[Sent]:
@@ -144,15 +147,15 @@ def sent(cursor: str | None, *, limit: int, open_only: bool) -> Flow[Sent]:
         query["cursor"] = cursor
     if open_only:
         query["open"] = "true"
-    answer = yield Request(method="GET", path="/v1/packages", query=query)
-    return answer.read(Sent)
+    response = yield Request(method="GET", path="/v1/packages", query=query)
+    return response.read(Sent)
 
 
 def bring(part: Measured, memory: Memory) -> Flow[str]:
-    """Upload a separate attachment before the package that names it; return its SHA-256.
+    """Upload a detached attachment ahead of its package, and return its SHA-256.
 
-    A large one is sent in pieces. After an interruption or a restart, the upload continues at the
-    offset that the axis reports: the upload's address is kept in ``memory``.
+    A large attachment is sent in chunks. After an interruption or a restart, the upload continues
+    at the offset that the axis reports. The upload's address is kept in ``memory``.
 
     Raises:
         ProblemError: the axis refused it.
@@ -181,12 +184,12 @@ def bring(part: Measured, memory: Memory) -> Flow[str]:
         path = yield from _begin(part)
         memory.keep_upload(digest, path)
         at = 0
-    # 3. Send piece by piece; an interruption loses less than one piece.
-    stuck, lost = 0, at == part.size_bytes
+    # 3. Send the chunks. An interruption loses less than one chunk.
+    stalls, lost = 0, at == part.size_bytes
     while at < part.size_bytes:
         length = min(PIECE_BYTES, part.size_bytes - at)
         try:
-            answer = yield Request(
+            response = yield Request(
                 method="PATCH",
                 path=path,
                 headers=_TUS
@@ -198,21 +201,21 @@ def bring(part: Measured, memory: Memory) -> Flow[str]:
                 again=False,
                 expected=frozenset({409}),
             )
-            moved = _upload_offset(answer) if answer.status != 409 else None
+            new_offset = _upload_offset(response) if response.status != 409 else None
         except UnreachableError:
-            moved = None
-        lost = moved is None
-        if moved is None:
-            moved = yield from _offset(path)
-            if moved is None:  # the axis no longer has the upload: start again
+            new_offset = None
+        lost = new_offset is None
+        if new_offset is None:
+            new_offset = yield from _offset(path)
+            if new_offset is None:  # the axis no longer has the upload: start again
                 memory.keep_upload(digest, None)
                 return (yield from bring(part, memory))
-        stuck = stuck + 1 if moved <= at else 0
-        if stuck >= STUCK:
+        stalls = stalls + 1 if new_offset <= at else 0
+        if stalls >= STUCK:
             raise UnreachableError(url=path, reason=f"no progress at byte {at}")
-        at = moved
-    # 4. All bytes are there. If the last answer was lost, it is unknown whether the upload was
-    #    completed; completing it again is idempotent.
+        at = new_offset
+    # 4. All bytes are uploaded. If the last response was lost, the upload may not have been
+    #    completed. Completing it again is idempotent.
     if lost:
         yield Request(
             method="POST", path=f"{path}/complete", headers=_TUS, source=Source(what=b"", length=0)
@@ -223,7 +226,7 @@ def bring(part: Measured, memory: Memory) -> Flow[str]:
 
 def _begin(part: Measured) -> Flow[str]:
     digest = base64.b64encode(part.sha256.hex().encode()).decode()
-    answer = yield Request(
+    response = yield Request(
         method="POST",
         path="/v1/uploads",
         headers=_TUS
@@ -231,17 +234,17 @@ def _begin(part: Measured) -> Flow[str]:
         source=Source(what=b"", length=0),
     )
     # The axis may know itself by another host or path prefix than the one we call: use only the id.
-    return f"/v1/uploads/{answer.headers.get('location', '').rpartition('/')[2]}"
+    return f"/v1/uploads/{response.headers.get('location', '').rpartition('/')[2]}"
 
 
 def _offset(path: str) -> Flow[int | None]:
     absent = frozenset({403, 404, 410})
-    answer = yield Request(method="HEAD", path=path, headers=_TUS, expected=absent)
-    return None if answer.status in absent else _upload_offset(answer)
+    response = yield Request(method="HEAD", path=path, headers=_TUS, expected=absent)
+    return None if response.status in absent else _upload_offset(response)
 
 
-def _upload_offset(answer: Answer) -> int:
-    text = answer.headers.get("upload-offset", "")
+def _upload_offset(response: Answer) -> int:
+    text = response.headers.get("upload-offset", "")
     return int(text) if text.isascii() and text.isdecimal() else 0
 
 
@@ -249,29 +252,29 @@ def _upload_offset(answer: Answer) -> int:
 
 
 def mailbox(cursor: str | None, *, wait_s: float, limit: int) -> Flow[Mailbox]:
-    """Return a page of waiting deliveries; with a cursor, only those that came since.
+    """Fetch a page of pending deliveries, or only those after a cursor if one is given.
 
-    Connection checks are answered here, and nobody sees them.
+    Connection checks are confirmed here and are not returned to the caller.
     """
     while True:
         query: dict[str, str | int] = {"wait": int(wait_s), "limit": limit}
         query["takes"] = CONNECTION_CHECK
         if cursor:
             query["cursor"] = cursor
-        answer = yield Request(method="GET", path="/v1/mailbox", query=query, wait_s=wait_s)
-        page = answer.read(Mailbox)
+        response = yield Request(method="GET", path="/v1/mailbox", query=query, wait_s=wait_s)
+        page = response.read(Mailbox)
         checks = [item for item in page.items if item.kind == CONNECTION_CHECK]
         if not checks:
             return page
-        # A check comes only where nothing else waits: answer it, and ask again.
+        # A check is only offered when the mailbox is otherwise empty. Confirm it and poll again.
         yield from confirm_all([check.delivery_id for check in checks])
         cursor = page.cursor
 
 
 def list_attachments(path: str) -> Flow[Sequence[AttachmentReport]]:
     """Return the reports about the attachments of the package or delivery at an API path."""
-    answer = yield Request(method="GET", path=f"{path}/attachments")
-    return answer.read(_AttachmentList).items
+    response = yield Request(method="GET", path=f"{path}/attachments")
+    return response.read(_AttachmentList).items
 
 
 class _AttachmentList(msgspec.Struct):
@@ -279,9 +282,9 @@ class _AttachmentList(msgspec.Struct):
 
 
 def delivery(delivery_id: UUID) -> Flow[Delivery]:
-    """Return one delivery."""
-    answer = yield Request(method="GET", path=f"/v1/deliveries/{delivery_id}")
-    return answer.read(Delivery)
+    """Fetch the metadata of one delivery by its id."""
+    response = yield Request(method="GET", path=f"/v1/deliveries/{delivery_id}")
+    return response.read(Delivery)
 
 
 def fetch(
@@ -327,13 +330,13 @@ def fetch(
 
 
 def parts(delivery_id: UUID) -> Flow[Sequence[Part]]:
-    """Return the list of attachments that are separate from the envelope."""
-    answer = yield Request(method="GET", path=f"/v1/deliveries/{delivery_id}/parts")
-    return answer.read(_Parts).items
+    """Fetch the list of a delivery's detached attachments."""
+    response = yield Request(method="GET", path=f"/v1/deliveries/{delivery_id}/parts")
+    return response.read(_Parts).items
 
 
 def fetch_part(delivery_id: UUID, signed: SignedAttachment, file: IO[bytes]) -> Flow[None]:
-    """Fetch a separate attachment, and verify it against the digest that its sender signed.
+    """Fetch a detached attachment and verify it against the digest that its sender signed.
 
     Raises:
         AxisError: ``client.digest-mismatch``: the bytes do not match the signed digest.
@@ -353,17 +356,20 @@ def fetch_part(delivery_id: UUID, signed: SignedAttachment, file: IO[bytes]) -> 
 
 
 def confirm(delivery_id: UUID) -> Flow[None]:
-    """Confirm that a delivery is stored; this is idempotent."""
+    """Confirm that a delivery has been stored, idempotently."""
     yield Request(method="POST", path=f"/v1/deliveries/{delivery_id}/confirm", json={})
 
 
 def confirm_all(delivery_ids: Collection[UUID]) -> Flow[list[Stepped]]:
-    """Confirm up to 500 deliveries; ``refusal`` gives the reason for each that failed."""
+    """Confirm up to 500 deliveries in one request and return a result for each.
+
+    ``refusal`` gives the reason for each confirmation that failed.
+    """
     wanted = [str(delivery_id) for delivery_id in delivery_ids]
-    answer = yield Request(
+    response = yield Request(
         method="POST", path="/v1/deliveries/confirm", json={"delivery_ids": wanted}
     )
-    return answer.read(_Confirmed).items
+    return response.read(_Confirmed).items
 
 
 def refuse(delivery_id: UUID, why: str) -> Flow[None]:
@@ -375,20 +381,20 @@ def refuse(delivery_id: UUID, why: str) -> Flow[None]:
 
 
 def search(words: str, *, limit: int, closed: bool) -> Flow[list[dict[str, Any]]]:
-    """Return offices that match words (diacritics are optional) or any code."""
+    """Search for offices by words, with or without diacritics, or by any code."""
     query: dict[str, str | int] = {"q": words, "limit": limit}
     if closed:
         query["closed"] = "true"
-    answer = yield Request(method="GET", path="/v1/offices/search", query=query)
-    return answer.read(_Items).items
+    response = yield Request(method="GET", path="/v1/offices/search", query=query)
+    return response.read(_Items).items
 
 
 def office(code: str, *, at: str | None) -> Flow[dict[str, Any]]:
-    """Return the office with a code on a day, and the office that now receives for it."""
-    answer = yield Request(
+    """Return the office that had a code on a given day, and its current receiver."""
+    response = yield Request(
         method="GET", path=f"/v1/offices/{quote(code, safe='')}", query={"at": at} if at else {}
     )
-    return answer.read(dict)
+    return response.read(dict)
 
 
 def offices(since: int, after: str | None, *, limit: int) -> Flow[OfficePage]:
@@ -396,18 +402,18 @@ def offices(since: int, after: str | None, *, limit: int) -> Flow[OfficePage]:
     query: dict[str, str | int] = {"since": since, "limit": limit}
     if after:
         query["after"] = after
-    answer = yield Request(method="GET", path="/v1/offices", query=query)
-    return answer.read(OfficePage)
+    response = yield Request(method="GET", path="/v1/offices", query=query)
+    return response.read(OfficePage)
 
 
 def me() -> Flow[Bounds]:
-    """Return our identity and limits at the axis."""
-    answer = yield Request(method="GET", path="/v1/me")
-    return answer.read(Bounds)
+    """Fetch the authenticated system's id, scopes and credential expiry time."""
+    response = yield Request(method="GET", path="/v1/me")
+    return response.read(Bounds)
 
 
 class OfficePage(msgspec.Struct, frozen=True, kw_only=True):
-    """A page of offices; pass ``version`` next time to get only the changes."""
+    """A page of offices, with the directory version to use for incremental updates."""
 
     items: list[dict[str, Any]]
     version: int  #: of the whole list; pass it as ``since`` once ``next`` is None

@@ -1,4 +1,4 @@
-"""Verifies receipts, and that the log only grew since the last checkpoint seen."""
+"""Verify receipts, and verify that the log only grew since the last known checkpoint."""
 
 from __future__ import annotations
 
@@ -47,11 +47,11 @@ class LogKey:
 
     @property
     def undated(self) -> VerifierKey:
-        """The key under the name without the year, which signs everything except checkpoints."""
+        """The verifier key named without the year, used for everything except checkpoints."""
         return replace(self._key, name=self.name)
 
     def of(self, note: str) -> VerifierKey:
-        """Return the key, under the name of the log that a checkpoint belongs to.
+        """Return the verifier key, named after the log that a checkpoint belongs to.
 
         Raises:
             AxisError: ``client.log-name``: the checkpoint belongs to another axis's log.
@@ -71,7 +71,7 @@ def receipts(
     body: bytes | None = None,
     needed: Collection[str] | None = None,
 ) -> Flow[list[Receipt]]:
-    """Return verified receipts, in the order of the log.
+    """Fetch and verify the receipts of a package or delivery, in log order.
 
     Args:
         path: API path of a package or a delivery.
@@ -91,10 +91,10 @@ def receipts(
     seen: set[str] = set()
     read, count = 0, 1
     while read < count:
-        answer = yield Request(
+        response = yield Request(
             method="GET", path=f"{path}/receipts", query={"skip": read, "limit": PAGE}
         )
-        page = answer.read(Proofs)
+        page = response.read(Proofs)
         count = page.count if page.items else 0
         read += len(page.items)
         for proved in page.items:
@@ -117,7 +117,9 @@ def receipts(
 
 
 def follow(key: LogKey | None, memory: Memory, note: str | None = None) -> Flow[Checkpoint]:
-    """Verify that a checkpoint (by default the newest) extends the last one; keep the larger.
+    """Verify that a checkpoint is consistent with the saved one, and save the larger.
+
+    By default the newest checkpoint is fetched from the axis.
 
     Raises:
         AxisError: ``client.no-log-key``: nothing can be verified.
@@ -128,24 +130,24 @@ def follow(key: LogKey | None, memory: Memory, note: str | None = None) -> Flow[
     if key is None:
         raise AxisError("client.no-log-key")
     if note is None:
-        answer = yield Request(method="GET", path="/v1/ledger/checkpoint")
-        note = answer.content.decode("utf-8", "replace")
+        response = yield Request(method="GET", path="/v1/ledger/checkpoint")
+        note = response.content.decode("utf-8", "replace")
     log_key = key.of(note)
     offered = verify_checkpoint(note, log_key).checkpoint
     last = memory.checkpoint(offered.origin)
     if last is None:
         memory.keep_checkpoint(offered.origin, note)
         return offered
-    kept = verify_checkpoint(last, log_key).checkpoint
+    saved = verify_checkpoint(last, log_key).checkpoint
     try:
-        if offered.size >= kept.size:
-            path = yield from _consistency(offered.origin, kept.size, offered.size)
+        if offered.size >= saved.size:
+            path = yield from _consistency(offered.origin, saved.size, offered.size)
             accept(last, note, path, log_key)
             memory.keep_checkpoint(offered.origin, note)
         else:
             # An older checkpoint is fine if the log still contains all that we saw: receipts end in
             # the one that witnesses cosigned. A log that was cut short cannot prove this.
-            path = yield from _containment(offered.origin, offered.size, kept.size)
+            path = yield from _containment(offered.origin, offered.size, saved.size)
             accept(note, last, path, log_key)
     except AxisError as error:
         error.add_note(f"kept:\n{last}\noffered:\n{note}")
@@ -165,9 +167,9 @@ def _containment(origin: str, old: int, kept: int) -> Flow[Sequence[bytes]]:
 def _consistency(origin: str, old: int, new: int) -> Flow[Sequence[bytes]]:
     if old >= new or old == 0:
         return ()
-    answer = yield Request(
+    response = yield Request(
         method="GET",
         path="/v1/ledger/consistency",
         query={"old": old, "new": new, "log": origin.rpartition("/")[2]},
     )
-    return answer.read(Growth).hashes()
+    return response.read(Growth).hashes()

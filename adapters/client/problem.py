@@ -8,7 +8,7 @@ from axis.structs import ready
 
 
 class Wrong(msgspec.Struct, frozen=True, kw_only=True):
-    """One of several errors in a package."""
+    """One validation error in a refused package."""
 
     code: str = ""
     fault: str = "input"
@@ -18,7 +18,7 @@ class Wrong(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Problem(msgspec.Struct, frozen=True, kw_only=True):
-    """Why the axis refused a request."""
+    """The RFC 9457 problem details that explain why the axis refused a request."""
 
     status: int = 0
     code: str = ""
@@ -31,7 +31,7 @@ class Problem(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def problem_of(refusal: Wrong) -> Problem:
-    """Return a package's refusal as a problem."""
+    """Convert the refusal of a package to RFC 9457 problem details."""
     return Problem(
         status=422,
         code=refusal.code,
@@ -44,7 +44,10 @@ def problem_of(refusal: Wrong) -> Problem:
 
 
 def parse_problem(status: int, content: bytes) -> Problem:
-    """Parse an error answer; one without problem details, as from a proxy, gives a generic one."""
+    """Parse the problem details of an error response.
+
+    A response without problem details, for example from a proxy, yields a generic problem.
+    """
     try:
         found = msgspec.json.decode(content, type=ready(Problem))
     except (msgspec.DecodeError, UnicodeDecodeError):

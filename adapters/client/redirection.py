@@ -1,9 +1,9 @@
-"""Finds in the ledger why a delivery goes to another office than its sender addressed.
+"""Use ledger receipts to prove why a delivery goes to an office that was not addressed.
 
-A sender signs the offices that it addresses. If an administrator redirects the delivery, a
-successor receives it for a closed office, an update adds an office, or a recall follows its
-document, the package itself does not say so. The axis states it in the ledger, whose entries are
-public and cannot be withdrawn. Pure functions.
+A sender signs the offices that it addresses. The package itself does not show that an administrator
+redirected the delivery, that a successor receives it for a closed office, that an update added an
+office, or that a recall follows its document. The axis records these cases in the ledger, whose
+entries are public and cannot be withdrawn.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from uuid import UUID
 from axis.ledger.events import ADDED, HOLDER, RECEIVER, Event
 from axis.ledger.receipt import VerifiedReceipt
 
-#: Events whose receipts are needed for this; that of our own fetch, the newest, is not.
+#: Events whose receipts are needed to prove a redirection. The receipt of our own fetch is not.
 STEPS: Final = frozenset(
     event.value
     for event in (
@@ -31,19 +31,19 @@ STEPS: Final = frozenset(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Instead:
-    """Why an office gets a package that does not name it, as the ledger proves."""
+    """The reason, proved by the ledger, why an office gets a package not addressed to it."""
 
     written: str  #: the office that the sender addressed
     served: str  #: the office that receives it
     at: str  #: when it was decided, as in the ledger entry
-    who: str | None = None  #: who redirected it; None: nobody did
+    who: str | None = None  #: the user who redirected it, or None if it was not redirected
     why: str | None = None  #: reason given by that person
     #: ``added`` by an update, or ``holder`` of the document that the package is about
     receiver: str | None = None
 
     @property
     def is_redirected(self) -> bool:
-        """Whether a person redirected it."""
+        """Whether an administrator redirected the delivery."""
         return self.who is not None
 
 
@@ -58,7 +58,7 @@ def instead_of(
     """Return the redirection of a delivery, or None if the ledger does not prove every step.
 
     Args:
-        receipts: of the delivery, verified and matched with the package.
+        receipts: the delivery's receipts, verified and matched with the package.
         delivery_id: id of the delivery.
         address: the office that the axis states as its addressee.
         named: the offices that the sender addressed.
@@ -92,7 +92,7 @@ def instead_of(
 
 
 def _receiver(receipt: VerifiedReceipt) -> str | None:
-    """Return why the entry routes the package to an office that it does not name, if it does."""
+    """Return the reason why a ledger entry routes to an unaddressed office, or None."""
     reason = (receipt.leaf.facts or {}).get(RECEIVER)
     return str(reason) if reason in {ADDED, HOLDER} else None
 

@@ -1,4 +1,4 @@
-"""Settings of a client: address, credentials, retry time and storage."""
+"""Configure a client's address, credentials, retries and state storage."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from axis import __version__
 from axis.errors import AxisError
 from axis.trust.sign import Signer
 
-#: Timeouts in seconds: to connect, and between two pieces of an answer.
+#: Timeouts in seconds, for connecting and between two chunks of a response.
 CONNECT_S: Final = 10.0
 SILENT_S: Final = 60.0
 _PACE: Final = wait_exponential(multiplier=0.2, max=15) + wait_random(0, 1)
@@ -41,7 +41,7 @@ _LOGGER: Final = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Setup:
-    """The settings that both clients use."""
+    """The configuration shared by the synchronous and asynchronous clients."""
 
     url: str
     token: str | None = None
@@ -58,7 +58,7 @@ class Setup:
         """Return the arguments for an httpx client.
 
         Raises:
-            AxisError: ``client.plain-http``: the token would be sent in the open.
+            AxisError: ``client.plain-http``: the token would be sent unencrypted.
         """
         url = httpx.URL(self.url)
         if url.scheme != "https" and not _is_here(url.host):
@@ -66,7 +66,7 @@ class Setup:
         headers = {"User-Agent": f"axis-client/{__version__}", "Accept-Language": self.lang}
         if self.token is not None:
             headers["Authorization"] = f"Bearer {self.token}"
-        # Without TLS it trusts nobody: reading the authorities takes longer than a request.
+        # Without TLS, load no CA certificates, because that takes longer than a request.
         verify = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         if url.scheme == "https":
             verify = ssl.create_default_context(cafile=str(self.ca) if self.ca else None)
@@ -96,7 +96,7 @@ class Setup:
 
 
 class Words(TypedDict, total=False):
-    """Optional keyword arguments of both clients."""
+    """The optional keyword arguments of the synchronous and asynchronous clients."""
 
     token: str  #: bearer token
     certificate: tuple[Path | str, Path | str]  #: PEM files of a client certificate and its key
@@ -113,7 +113,7 @@ def setup_of(url: str, words: Words) -> Setup:
     """Return the settings for a URL and the client's keyword arguments.
 
     Raises:
-        AxisError: ``client.plain-http``: a token would be sent in the open.
+        AxisError: ``client.plain-http``: a token would be sent unencrypted.
         VerifierKeyError: the log's key is invalid.
     """
     memory = words.get("memory")
@@ -133,7 +133,7 @@ def setup_of(url: str, words: Words) -> Setup:
 
 
 def retries(setup: Setup, request: Request) -> Mapping[str, Any]:
-    """Return the retry arguments for tenacity: the total time is bounded, not the attempts."""
+    """Return tenacity arguments that limit a request's total retry time, not its attempts."""
     return {
         "name": request.call,
         "retry": retry_if_exception(partial(may_help, request)),
@@ -149,7 +149,7 @@ PROOF_WAIT_S: Final = 10.0
 
 
 def until_signed(wait_s: float) -> Mapping[str, Any]:
-    """Return the retry arguments for receipts whose proofs are not there yet."""
+    """Return tenacity arguments for retrying until the receipts have their proofs."""
     return {
         "retry": retry_if_exception_type(NotYetSignedError),
         "stop": stop_after_delay(wait_s),
@@ -159,18 +159,18 @@ def until_signed(wait_s: float) -> Mapping[str, Any]:
 
 
 def _is_over(patience_s: float, state: RetryCallState) -> bool:
-    """Return whether to give up: the time is over, or the axis asks for a longer pause."""
+    """Return whether the retry time limit has passed or is shorter than the requested wait."""
     return stop_after_delay(patience_s)(state) or (_asked(state) or 0) > patience_s
 
 
 def _pause(state: RetryCallState) -> float:
-    """Return the seconds until the next attempt: as the axis asks, else longer each time."""
-    asked = _asked(state)
-    return _PACE(state) if asked is None else asked
+    """Return the seconds until the next attempt, from Retry-After or exponential backoff."""
+    requested = _asked(state)
+    return _PACE(state) if requested is None else requested
 
 
 def _asked(state: RetryCallState) -> float | None:
-    """Return the pause (s) that the last answer asked for, or None."""
+    """Return the wait in seconds that the last response requested, or None."""
     error = state.outcome.exception() if state.outcome is not None else None
     if isinstance(error, BusyError) and error.wait is not None:
         return error.wait.total_seconds()

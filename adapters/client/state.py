@@ -1,4 +1,4 @@
-"""Stores what a client keeps between runs: each log's last checkpoint, and unfinished uploads."""
+"""Persist the client's last checkpoint of each log and its unfinished uploads."""
 
 from __future__ import annotations
 
@@ -9,13 +9,16 @@ from typing import Protocol
 
 
 class Memory(Protocol):
-    """Storage for the client; after a crash a value is either the new or the previous one."""
+    """The interface for storing client state between runs.
+
+    After a crash, each value is either the new or the previous one.
+    """
 
     def checkpoint(self, origin: str) -> str | None:
         """Return the last verified checkpoint of a log, or None."""
 
     def keep_checkpoint(self, origin: str, note: str) -> None:
-        """Save a checkpoint; durable on return."""
+        """Save a ledger checkpoint durably."""
 
     def upload(self, sha256: str) -> str | None:
         """Return the path of an unfinished upload, or None."""
@@ -25,7 +28,7 @@ class Memory(Protocol):
 
 
 class BriefMemory:
-    """Keeps values in this process only."""
+    """A client state store that keeps values in memory only."""
 
     def __init__(self) -> None:
         self._kept: dict[str, str] = {}
@@ -35,7 +38,7 @@ class BriefMemory:
         return self._kept.get(f"log {origin}")
 
     def keep_checkpoint(self, origin: str, note: str) -> None:
-        """Save a checkpoint."""
+        """Save a ledger checkpoint in memory."""
         self._kept[f"log {origin}"] = note
 
     def upload(self, sha256: str) -> str | None:
@@ -51,7 +54,7 @@ class BriefMemory:
 
 
 class FolderMemory:
-    """Keeps each value in a small file, which is replaced atomically."""
+    """A client state store that keeps each value in an atomically replaced file."""
 
     def __init__(self, folder: Path | str) -> None:
         self._folder = Path(folder)
@@ -62,7 +65,7 @@ class FolderMemory:
         return self._read(origin, "checkpoint")
 
     def keep_checkpoint(self, origin: str, note: str) -> None:
-        """Save a checkpoint; durable on return."""
+        """Save a ledger checkpoint durably."""
         self._write(origin, "checkpoint", note)
 
     def upload(self, sha256: str) -> str | None:

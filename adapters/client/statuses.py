@@ -1,4 +1,4 @@
-"""Builds signed packages about earlier documents: statuses (01 … 16) and recalls."""
+"""Build signed status reports (01 to 16) and recalls for earlier documents."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def status_package(
 
     Args:
         about: the document or message that the status refers to, verified.
-        code: 01 arrived, 02 refused, 03 taken in, 04 assigned, 05 in work, 06 done, 13 …
+        code: 01 arrived, 02 refused, 03 registered, 04 assigned, 05 in progress, 06 done, 13 …
         reporter: code of our office, to which the document was addressed.
         signer: the office's key.
         now: when the reported step happened.
@@ -72,11 +72,11 @@ def status_package(
 
 
 def recall_package(sent: bytes, reason: str, signer: Signer) -> bytes:
-    """Return a signed package that asks for a document back.
+    """Build a signed package that requests the recall of a sent document.
 
     Args:
         sent: the document's package as it was sent.
-        reason: why, for the people who read it.
+        reason: the reason, which is shown to the recipients' staff.
         signer: the sending office's key.
 
     Raises:

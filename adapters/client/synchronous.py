@@ -43,13 +43,16 @@ T = TypeVar("T")
 
 
 class Client:
-    """A client for one system of an office; use it in a ``with`` block, from one thread."""
+    """A synchronous HTTP client for one eOffice system, used as a context manager.
+
+    Use each client from one thread only.
+    """
 
     def __init__(self, url: str, **words: Unpack[Words]) -> None:
-        """Set up; no request is sent yet.
+        """Initialize the client without sending a request.
 
         Args:
-            url: of the axis, such as ``https://truc.example.vn``.
+            url: the base URL of the axis, such as ``https://truc.example.vn``.
             **words: see :class:`adapters.client.setup.Words`.
 
         Raises:
@@ -71,7 +74,7 @@ class Client:
         self.close()
 
     def close(self) -> None:
-        """Close the connections."""
+        """Close the client's HTTP connections."""
         self._http.close()
 
     # --- sending ---
@@ -84,13 +87,13 @@ class Client:
         key: str | None = None,
         wait_s: float = 60.0,
     ) -> Submission:
-        """Send a signed package and return its verdict; sending the same bytes again is idempotent.
+        """Submit a signed package idempotently and return its verdict.
 
         Args:
             package: its file, which is streamed, or its bytes.
-            parts: files of attachments that are sent separately; they are uploaded first, and
-                resumed after an interruption.
-            key: idempotency key, needed only if you sign anew after a lost answer.
+            parts: the files of detached attachments. They are uploaded first, and uploads resume
+                after an interruption.
+            key: idempotency key, needed only if you sign the package again after a lost response.
             wait_s: seconds to wait for the verdict; after that ``state`` is ``waiting``.
 
         Raises:
@@ -102,7 +105,7 @@ class Client:
         return self.run(flows.submit(measure(package), key=key, wait_s=wait_s))
 
     def bring(self, part: Path) -> str:
-        """Upload an attachment that is sent separately, and return its SHA-256.
+        """Upload a detached attachment and return its SHA-256.
 
         Raises:
             ProblemError, UnreachableError: the upload is incomplete; call again to resume it.
@@ -110,7 +113,7 @@ class Client:
         return self.run(flows.bring(measure(part), self.setup.memory))
 
     def verdict(self, sent: Submission | UUID, sha256: str | None = None) -> Submission:
-        """Return the state of a package, and how far each recipient is.
+        """Return the state of a sent package and of its delivery to each recipient.
 
         Raises:
             ProblemError: the axis has no such package.
@@ -120,7 +123,10 @@ class Client:
         return self.run(flows.verdict(sent, sha256))
 
     def sent(self, *, open_only: bool = False) -> Iterator[Submission]:
-        """Yield sent packages, newest first; ``open_only``: those with unfinished deliveries."""
+        """Yield the sent packages, newest first.
+
+        With ``open_only``, only packages with unfinished deliveries are yielded.
+        """
         cursor: str | None = None
         while True:
             page = self.run(flows.sent(cursor, limit=100, open_only=open_only))
@@ -142,7 +148,8 @@ class Client:
 
         Args:
             received: the document or message.
-            code: 01 arrived, 02 refused, 03 taken in, 04 assigned, 05 in work, 06 done, 15, 16.
+            code: 01 arrived, 02 refused, 03 registered, 04 assigned, 05 in progress, 06 done, 15,
+                16.
             description: a text, such as the reason of a refusal.
             now: when the reported step happened.
             signer: our office's key; by default the client's.
@@ -165,11 +172,13 @@ class Client:
         return self.submit(package)
 
     def recall(self, sent: Submission, reason: str, *, signer: Signer | None = None) -> Submission:
-        """Ask for a document back; offices that have fetched it answer with status 15 or 16.
+        """Request the recall of a sent document.
+
+        Offices that have already fetched it respond with status 15 or 16.
 
         Args:
             sent: the document.
-            reason: why, for the people who read it.
+            reason: the reason, which is shown to the recipients' staff.
             signer: the sending office's key; by default the client's.
 
         Raises:
@@ -184,11 +193,11 @@ class Client:
     # --- receiving ---
 
     def waiting(self, *, limit: int = 100) -> Mailbox:
-        """Return the deliveries that wait now: urgent first, then oldest."""
+        """Return the pending deliveries, urgent ones first and then by age."""
         return self.run(flows.mailbox(None, wait_s=0, limit=limit))
 
     def mailbox(self, *, wait_s: float = 60.0, forever: bool = True) -> Iterator[Delivery]:
-        """Yield the deliveries that wait, then new ones as they arrive.
+        """Yield the pending deliveries, then new deliveries as they arrive.
 
         Args:
             wait_s: seconds that the axis holds a request open while the mailbox is empty.
@@ -204,11 +213,11 @@ class Client:
                 return
 
     def fetch(self, delivery: Delivery, *, folder: Path | None = None) -> Received:
-        """Fetch a package and return it verified: digest, signature, certificate, addressee.
+        """Fetch a package and verify its digest, signature, certificate and addressee.
 
         Args:
             delivery: a delivery from the mailbox.
-            folder: where separate attachments are saved, named by their digests; without it they
+            folder: where detached attachments are saved, named by their digests. Without it they
                 are not fetched.
 
         Raises:
@@ -232,15 +241,21 @@ class Client:
         return replace(received, parts=found)
 
     def confirm(self, delivery: Delivery | UUID) -> None:
-        """Confirm that we have stored a delivery; this is idempotent."""
+        """Confirm that a delivery has been stored, idempotently."""
         self.run(flows.confirm(id_of(delivery)))
 
     def confirm_all(self, deliveries: Collection[Delivery | UUID]) -> Sequence[Stepped]:
-        """Confirm up to 500 deliveries at once; ``refusal`` is None for each that succeeded."""
+        """Confirm up to 500 deliveries in one request and return a result for each.
+
+        ``refusal`` is None for each delivery that was confirmed.
+        """
         return self.run(flows.confirm_all([id_of(delivery) for delivery in deliveries]))
 
     def refuse(self, delivery: Delivery | UUID, why: str) -> None:
-        """Report that our system cannot store a delivery; if staff reject it, send status 02."""
+        """Report that this system cannot store a delivery.
+
+        If staff reject the document, send status 02 instead.
+        """
         self.run(flows.refuse(id_of(delivery), why))
 
     # --- the ledger ---
@@ -294,21 +309,27 @@ class Client:
     # --- the directory ---
 
     def me(self) -> Bounds:
-        """Return our identity and limits at the axis."""
+        """Fetch the authenticated system's id, scopes and credential expiry time."""
         return self.run(flows.me())
 
     def search(
         self, words: str, *, limit: int = 20, closed: bool = False
     ) -> Sequence[dict[str, Any]]:
-        """Return offices that match words (diacritics are optional) or any code."""
+        """Search for offices by words, with or without diacritics, or by any code."""
         return self.run(flows.search(words, limit=limit, closed=closed))
 
     def office(self, code: str, *, at: str | None = None) -> dict[str, Any]:
-        """Return the office with a code on a day (``2025-06-30``), and who now receives for it."""
+        """Return the office that had a code on a given day, and its current receiver.
+
+        The day is written as ``2025-06-30``.
+        """
         return self.run(flows.office(code, at=at))
 
     def offices(self, since: int = 0) -> Iterator[OfficePage]:
-        """Yield pages of all offices, or of those changed since a version; keep the last one."""
+        """Yield pages of all offices, or of the offices changed since a directory version.
+
+        Save the version of the last page for the next call.
+        """
         after: str | None = None
         while True:
             page = self.run(flows.offices(since, after, limit=1000))
@@ -320,16 +341,16 @@ class Client:
     # --- transport ---
 
     def run(self, flow: Flow[T]) -> T:
-        """Send a flow's requests, and return the flow's result."""
-        asked = step(flow)
-        while not isinstance(asked, Done):
+        """Execute a request-generating flow and return its result."""
+        next_step = step(flow)
+        while not isinstance(next_step, Done):
             try:
-                answer = self._carry(asked)
+                response = self._carry(next_step)
             except AxisError as error:
-                asked = step(flow, error)
+                next_step = step(flow, error)
             else:
-                asked = step(flow, answer)
-        return asked.value
+                next_step = step(flow, response)
+        return next_step.value
 
     def _carry(self, request: Request) -> Answer:
         try:

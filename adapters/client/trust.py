@@ -1,4 +1,4 @@
-"""Decides which signers an office trusts, independently of the axis.
+"""Decide which signers an office trusts, independently of the axis.
 
 Pins state which certificates may sign for a sender; anchors state which authorities may certify all
 other senders. Anchors alone do not prove that a certificate belongs to a certain office: only the
@@ -30,7 +30,7 @@ from axis.trust.path import check_validity, judge_of
 from axis.trust.policies import PathRules
 from axis.trust.values import VerifiedSignature, Weakness
 
-#: Limits of the client, independent of the axis's: no attachment exceeds the package size.
+#: Parsing limits of the client, independent of the axis's. No attachment exceeds the package size.
 TAKEN: Final = Limits(package_bytes=256 * 1024 * 1024)
 #: A package is verified for the time of its acceptance, which may precede every available response.
 _RULES: Final = PathRules(accept_later_responses=True)
@@ -49,7 +49,7 @@ class Trust:
         weak: Collection[Weakness] = (),
         types: Types | None = None,
     ) -> None:
-        """Read the certificates.
+        """Load the trust anchors and the pinned certificates.
 
         Args:
             anchors: a folder with CRLs, see :func:`axis.trust.material.load_material`; if it
@@ -77,7 +77,7 @@ class Trust:
     def verify(
         self, body: bytes, delivery: Delivery, *, at: datetime
     ) -> tuple[Envelope, VerifiedSignature]:
-        """Verify a package; return its content and its signature.
+        """Verify a package and return its envelope and signature.
 
         Args:
             body: the package's exact bytes.
@@ -94,7 +94,7 @@ class Trust:
         return envelope, signature
 
     def open(self, body: bytes, *, at: datetime) -> tuple[Envelope, VerifiedSignature]:
-        """Verify a package's form and signature; the addressee is not checked yet.
+        """Verify a package's format and signature without checking its addressee.
 
         Raises:
             AxisError: the signer is not trusted.
@@ -115,7 +115,7 @@ class Trust:
     def _judge(
         self, envelope: Envelope, signature: VerifiedSignature, at: datetime
     ) -> VerifiedSignature:
-        """Check the signer; return the signature, marked as weak if its authority is weak."""
+        """Validate the signer and return the signature, marked as weak if its CA is weak."""
         if signature.weak is Weakness.UNSIGNED:
             return signature  # allowed by the setting above; there is no certificate to check
         sender = envelope.sender.organ_id
@@ -162,7 +162,7 @@ class Trust:
         )
 
     def _groups_of(self, envelope: Envelope, delivery: Delivery) -> list[str]:
-        """Return the address itself if the sender addressed a group that we belong to."""
+        """Return the delivery's address if the sender addressed one of our address groups."""
         return [] if self._groups.isdisjoint(addressees(envelope)) else [delivery.address]
 
 
@@ -181,7 +181,7 @@ def _material_of(anchors: Path | str | Material | None) -> Callable[[], Material
 
 
 def addressees(envelope: Envelope) -> list[str]:
-    """Return the codes that the sender signed as receivers."""
+    """Return the recipient office codes in a signed envelope."""
     named = [str(address) for address in envelope.addresses if address]
     if isinstance(envelope, DocumentEnvelope):
         named += [str(receiver.organ_id) for receiver in envelope.business.receivers]

@@ -1,4 +1,4 @@
-"""Values that the axis returns; fields added by a newer axis are ignored."""
+"""The response types of the HTTP API, which ignore fields added by a newer server."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class Recipient(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Submission(msgspec.Struct, frozen=True, kw_only=True):
-    """A sent package; ``state`` is waiting, accepted or refused."""
+    """A submitted package, whose ``state`` is waiting, accepted or refused."""
 
     package_id: UUID
     state: str
@@ -52,7 +52,7 @@ class Submission(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Delivery(msgspec.Struct, frozen=True, kw_only=True):
-    """A package that waits for one office, identified by ``delivery_id``."""
+    """The delivery of a package to one office, identified by ``delivery_id``."""
 
     delivery_id: UUID
     package_id: UUID
@@ -73,7 +73,7 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Mailbox(msgspec.Struct, frozen=True, kw_only=True):
-    """A page of waiting deliveries."""
+    """A page of pending deliveries."""
 
     items: list[Delivery]
     cursor: str | None = None
@@ -88,7 +88,7 @@ class Sent(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Part(msgspec.Struct, frozen=True, kw_only=True):
-    """An attachment that is separate from its envelope."""
+    """The metadata of a detached attachment."""
 
     content_id: str
     sha256: str
@@ -98,7 +98,7 @@ class Part(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Stepped(msgspec.Struct, frozen=True, kw_only=True):
-    """A delivery after a confirmation; ``refusal`` gives the reason if it failed."""
+    """The result of confirming one delivery, with the refusal if the confirmation failed."""
 
     delivery_id: UUID
     state: str | None = None
@@ -107,7 +107,7 @@ class Stepped(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Proved(msgspec.Struct, frozen=True, kw_only=True):
-    """A ledger entry; ``receipt`` is its proof file once it is signed."""
+    """A ledger entry with its receipt, which is present once the entry is signed."""
 
     event: str
     receipt: str | None = None
@@ -116,14 +116,14 @@ class Proved(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Proofs(msgspec.Struct, frozen=True, kw_only=True):
-    """Ledger entries of a package or a delivery: a page out of ``count``."""
+    """A page of the ledger entries of a package or delivery, with their total count."""
 
     items: list[Proved]
     count: int
 
 
 class Growth(msgspec.Struct, frozen=True, kw_only=True):
-    """Consistency proof between two sizes of a log: hashes in Base64."""
+    """A consistency proof between two sizes of a log, as a list of Base64 hashes."""
 
     path: list[str]
 
@@ -133,7 +133,7 @@ class Growth(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Bounds(msgspec.Struct, frozen=True, kw_only=True):
-    """A system's limits."""
+    """The authenticated system's id, scopes and credential expiry time."""
 
     system_id: str
     scopes: list[str] = []
@@ -148,18 +148,21 @@ class Received:
     body: bytes
     envelope: Envelope
     signature: VerifiedSignature
-    parts: Mapping[str, Path] = field(default_factory=dict)  #: separate attachments, by ContentId
+    parts: Mapping[str, Path] = field(default_factory=dict)  #: detached attachments, by ContentId
     instead: Instead | None = None  #: redirection from the office that the sender addressed
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Receipt:
-    """A verified proof of one ledger entry; keep the file ``proof`` (C2SP tlog-proof)."""
+    """A verified proof of one ledger entry.
+
+    Keep ``proof`` as evidence. It is a file in the C2SP tlog-proof format.
+    """
 
     proof: str
     verified: VerifiedReceipt
 
     @property
     def event(self) -> str:
-        """The kind of event."""
+        """The event type of the ledger entry."""
         return self.verified.leaf.event

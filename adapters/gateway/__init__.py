@@ -1,4 +1,4 @@
-"""The HTTP server of all APIs, and what they share: guards, identity, limits, refusals, waiting.
+"""The HTTP server for all APIs, with shared authentication, limits and error handling.
 
 An API authenticates its caller with :class:`adapters.gateway.callers.Callers` and does everything
 else through its :class:`adapters.gateway.installation.Installation`. A waiting request holds

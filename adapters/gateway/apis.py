@@ -1,4 +1,4 @@
-"""The list of HTTP APIs: the path of each, and the function that creates it.
+"""Map the path of each HTTP API to the factory that creates its ASGI application.
 
 Each API is an ASGI application created by ``make_app(installation, limits)``. It authenticates
 callers with :mod:`adapters.gateway.identity` or by its own rules, and reports errors in its own

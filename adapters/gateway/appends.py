@@ -1,4 +1,4 @@
-"""Tracks the requests of this gateway that are appending to an upload."""
+"""Track the requests in this gateway that are appending to a resumable upload."""
 
 from __future__ import annotations
 
@@ -14,10 +14,11 @@ WAIT_S: Final = 5.0
 
 
 class Appends:
-    """Lets a sender whose connection broke ask for an offset that no longer changes.
+    """A tracker of in-flight upload appends, so that a resuming sender gets a final offset.
 
-    The broken request is still storing its last bytes when the sender asks. With an earlier
-    offset the sender's next piece would be refused, and sent twice over a line that is already bad.
+    After a broken connection, the old request may still be storing its last bytes when the sender
+    asks for the offset. With a stale offset the sender's next chunk would be refused, and sent
+    twice over a connection that is already poor.
     """
 
     def __init__(self) -> None:
@@ -25,7 +26,7 @@ class Appends:
 
     @contextmanager
     def running(self, upload_id: UUID) -> Iterator[None]:
-        """Mark a request as appending until the block ends."""
+        """Mark a request as appending to an upload for the duration of the block."""
         ended = asyncio.get_running_loop().create_future()
         self._running[upload_id].add(ended)
         try:
@@ -37,6 +38,6 @@ class Appends:
                 del self._running[upload_id]
 
     async def wait(self, upload_id: UUID) -> None:
-        """Wait until the requests that are appending now have ended, or for ``WAIT_S``."""
+        """Wait until the current appends to an upload have ended, or until a timeout."""
         if running := self._running.get(upload_id):
             await asyncio.wait(running, timeout=WAIT_S)

@@ -1,4 +1,4 @@
-"""Wakes requests that wait for new deliveries, with one database query for all of them.
+"""Wake long-polling requests when deliveries arrive, using one query for all of them.
 
 A system's mark is the position of the newest delivery in each of its lanes; requests wake when the
 mark of their system changes. Verdicts that this process receives trigger the next query at once.
@@ -21,10 +21,10 @@ QueryMarks = Callable[[Collection[str]], Awaitable[Mapping[str, Mark]]]
 
 
 class Arrivals:
-    """Events of waiting requests, by system; :meth:`run` sets them."""
+    """A watcher that wakes the long-polling requests of systems with new deliveries."""
 
     def __init__(self, query_marks: QueryMarks, *, every_s: float) -> None:
-        """Store the query and its interval.
+        """Initialize the watcher with its query and polling interval.
 
         Args:
             query_marks: returns the marks of the given systems.
@@ -39,7 +39,7 @@ class Arrivals:
         self._closed = False
 
     async def wait(self, system_id: str, *, timeout_s: float) -> bool:
-        """Wait until something may have arrived for a system; return False after the time-out."""
+        """Wait until a delivery may have arrived for a system, returning False on timeout."""
         if self._closed:
             return False
         event = asyncio.Event()
@@ -60,11 +60,11 @@ class Arrivals:
                 self._marks.pop(system_id, None)
 
     def query_now(self) -> None:
-        """Query without waiting for the interval, because a package was accepted."""
+        """Trigger the next poll immediately, for example after a package was accepted."""
         self._query_due.set()
 
     def close(self) -> None:
-        """Wake all requests, now and later, because the process is ending."""
+        """Wake all current and future waiting requests, for process shutdown."""
         self._closed = True
         for events in self._waiting.values():
             for event in events:
@@ -76,7 +76,7 @@ class Arrivals:
         return sum(len(events) for events in self._waiting.values())
 
     async def run(self) -> None:
-        """Query the marks until cancelled; sends no query while nobody waits."""
+        """Poll for new deliveries until cancelled, pausing while no request is waiting."""
         while True:
             if not self._waiting:
                 self._has_waiting.clear()

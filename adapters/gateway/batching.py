@@ -1,4 +1,4 @@
-"""Runs many systems' fetches and confirmations in shared transactions.
+"""Batch the fetches and confirmations of many systems into shared transactions.
 
 Requests that arrive while a transaction runs go into the next one. So one commit, which waits for
 the disk, serves all of them, and no request waits for a timer.
@@ -15,12 +15,12 @@ from axis.errors import AxisError
 Request = TypeVar("Request")
 Answer = TypeVar("Answer")
 
-#: The most requests in one transaction.
+#: Maximum number of requests in one transaction.
 MOST: Final = 200
 
 
 class BatchExecutor(Generic[Request, Answer]):
-    """Collects single requests, executes them in batches, and returns each one's answer."""
+    """An executor that runs individual requests in batches and returns each one's result."""
 
     def __init__(
         self, work: Callable[[Sequence[Request]], Awaitable[Sequence[Answer | AxisError]]]
@@ -28,14 +28,15 @@ class BatchExecutor(Generic[Request, Answer]):
         """Store the function that executes a batch.
 
         Args:
-            work: executes a batch; returns an answer or error for each request, or raises for all.
+            work: executes a batch. It returns a result or error for each request, or raises for
+                all.
         """
         self._work = work
         self._requests: list[tuple[Request, asyncio.Future[Answer]]] = []
         self._worker: asyncio.Task[None] | None = None
 
     async def submit(self, request: Request) -> Answer:
-        """Execute one request and return its answer.
+        """Add a request to the next batch and return its result.
 
         Raises:
             AxisError: the request was refused, or the whole batch failed.
@@ -50,7 +51,7 @@ class BatchExecutor(Generic[Request, Answer]):
         while self._requests:
             batch, self._requests = self._requests[:MOST], self._requests[MOST:]
             try:
-                answers = await self._work([request for request, _ in batch])
+                results = await self._work([request for request, _ in batch])
             except BaseException as error:
                 # Every request of the batch gets the error, also if it is a bug.
                 for _, future in batch:
@@ -59,10 +60,10 @@ class BatchExecutor(Generic[Request, Answer]):
                 if isinstance(error, asyncio.CancelledError):
                     raise
                 continue
-            for (_, future), answer in zip(batch, answers, strict=True):
+            for (_, future), result in zip(batch, results, strict=True):
                 if future.done():
                     continue  # the caller was cancelled
-                if isinstance(answer, AxisError):
-                    future.set_exception(answer)
+                if isinstance(result, AxisError):
+                    future.set_exception(result)
                 else:
-                    future.set_result(answer)
+                    future.set_result(result)

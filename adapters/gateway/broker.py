@@ -1,4 +1,4 @@
-"""The gateway's connections to RabbitMQ, one to publish and one to consume, with reconnection.
+"""Maintain the gateway's publishing and consuming connections to RabbitMQ.
 
 Without a connection nothing is accepted: the APIs answer "retry later" before they read a body.
 """
@@ -34,7 +34,7 @@ WATCH_S: Final = 0.5
 
 
 class BrokerConnection:
-    """A publisher, a check for back-pressure, and a queue on which verdicts arrive."""
+    """The gateway's link to RabbitMQ, with a publisher, backpressure and a verdict queue."""
 
     def __init__(
         self,
@@ -42,7 +42,7 @@ class BrokerConnection:
         ledger: LedgerHealth,
         on_verdict: Callable[[VerdictNotice], None],
     ) -> None:
-        """Store the dependencies; :meth:`run` opens the connections.
+        """Initialize the object without connecting, which :meth:`run` does later.
 
         Args:
             settings: the address of RabbitMQ, and the limits from which senders must retry later.
@@ -70,7 +70,7 @@ class BrokerConnection:
 
     @property
     def backpressure(self) -> Backpressure:
-        """The check to call before a body is read.
+        """The backpressure check to call before a request body is read.
 
         Raises:
             IntakeBusyError: RabbitMQ is unavailable; nothing was accepted.
@@ -81,11 +81,11 @@ class BrokerConnection:
 
     @property
     def reply_to(self) -> str | None:
-        """The queue on which verdicts arrive; None without a connection."""
+        """The name of the queue on which verdicts arrive, or None while disconnected."""
         return self._reply_to
 
     async def ready(self, *, timeout_s: float) -> bool:
-        """Wait until RabbitMQ is connected; return whether it is."""
+        """Wait until RabbitMQ is connected, and return False on timeout."""
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 await self._ready.wait()

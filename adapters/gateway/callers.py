@@ -20,16 +20,20 @@ if TYPE_CHECKING:
 
 
 class Callers:
-    """Identifies callers by the credentials in force."""
+    """An authenticator that identifies calling systems by their cached credentials."""
 
     def __init__(self, engine: sa.Engine, secret_key: Callable[[], bytes]) -> None:
-        """``secret_key`` reads the key that encrypts shared secrets; it is called on first use."""
+        """Initialize the credential cache.
+
+        ``secret_key`` reads the key that encrypts shared secrets. It is called on first use.
+        """
         self._secret_key = secret_key
         self._cache: Cached[SystemCredentials] = Cached(
             lambda known: load_credentials(engine, known, elapsed=time.monotonic())
         )
         self._opened: dict[str, bytes] = {}
-        self._opened_of: Credentials | None = None  #: the credentials that these secrets are of
+        #: the credentials that the decrypted secrets belong to
+        self._opened_of: Credentials | None = None
 
     @property
     def is_fresh(self) -> bool:
@@ -37,7 +41,9 @@ class Callers:
         return self._cache.is_fresh
 
     def refresh(self) -> None:
-        """Reload what has changed. Call it in a thread.
+        """Reload the credentials if they have changed.
+
+        This blocks, so call it in a thread.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached, and the cache is too old.
@@ -54,7 +60,7 @@ class Callers:
         return self._running(self._credentials.by_token(text, at))
 
     def by_certificate(self, sha256: bytes, at: datetime) -> Caller:
-        """Return the caller that a client certificate identifies; TLS has verified it before.
+        """Return the caller identified by a client certificate that TLS has verified.
 
         Raises:
             AxisError: the certificate is not valid now.
@@ -63,7 +69,7 @@ class Callers:
         return self._running(self._credentials.by_certificate(sha256, at))
 
     def secrets_of(self, system_id: str, at: datetime) -> Sequence[tuple[str, bytes]]:
-        """Return the currently valid shared secrets of a system as ``(id, secret)``; [] if none.
+        """Return a system's currently valid shared secrets as ``(id, secret)`` pairs.
 
         Raises:
             AxisError: ``access.secret-unreadable``: the configured key does not decrypt them.

@@ -1,4 +1,4 @@
-"""Record when systems call, in memory first and in the database periodically.
+"""Record each system's last activity in memory, and flush it to the database periodically.
 
 A crash loses the last seconds, which only makes a system seem silent for slightly longer.
 """
@@ -26,21 +26,21 @@ EVERY_S: Final = 5.0
 
 
 class Calls:
-    """The last calls of systems to this process."""
+    """A recorder of each system's most recent requests to this process."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
         self._last: dict[str, LastCall] = {}
-        self._fresh: set[str] = set()  #: who called since the last write
+        self._fresh: set[str] = set()  #: systems with activity since the last flush
 
     def note(self, system_id: str, door: str, at: datetime) -> None:
-        """Remember that an authenticated system has called."""
+        """Record a request from an authenticated system."""
         last = self._last.get(system_id)
         new = LastCall(at=at, door=door) if last is None else replace(last, at=at, door=door)
         self._set(system_id, new)
 
     def note_step(self, system_id: str, step: Step, at: datetime) -> None:
-        """Remember that a system that called has fetched or confirmed a document."""
+        """Record that a system has fetched or confirmed a delivery."""
         last = self._last.get(system_id)
         if last is not None and step is Step.FETCH:
             self._set(system_id, replace(last, fetched_at=at))
@@ -48,12 +48,12 @@ class Calls:
             self._set(system_id, replace(last, confirmed_at=at))
 
     def note_mailbox(self, system_id: str, *, answers_checks: bool) -> None:
-        """Remember whether a system that asks for its mailbox answers connection checks."""
+        """Record whether a system that polls its mailbox supports connection checks."""
         if self._last[system_id].answers_checks != answers_checks:
             self._set(system_id, replace(self._last[system_id], answers_checks=answers_checks))
 
     def note_answer(self, system_id: str, at: datetime) -> None:
-        """Remember that a system has answered a connection check."""
+        """Record that a system has responded to a connection check."""
         self._set(system_id, replace(self._last[system_id], answered_at=at))
 
     def _set(self, system_id: str, call: LastCall) -> None:
@@ -61,7 +61,7 @@ class Calls:
         self._fresh.add(system_id)
 
     def write(self) -> None:
-        """Write the calls to the database; if that fails, keep them for the next write."""
+        """Flush the recorded activity to the database, keeping it for a retry on failure."""
         fresh, self._fresh = self._fresh, set()
         try:
             record_calls(self._engine, {system_id: self._last[system_id] for system_id in fresh})
@@ -70,7 +70,10 @@ class Calls:
             log.info("who called is written down later", extra={"code": error.code})
 
     async def run(self, in_thread: Callable[[Callable[[], None]], Awaitable[None]]) -> None:
-        """Write periodically until cancelled; ``in_thread`` runs the blocking query."""
+        """Flush the recorded activity periodically until cancelled.
+
+        ``in_thread`` runs the blocking query.
+        """
         while True:
             await asyncio.sleep(EVERY_S)
             if self._fresh:

@@ -1,4 +1,4 @@
-"""Offers connection checks to the systems that answer them, and reads regularly which wait."""
+"""Poll for pending connection checks and offer them to the systems that support them."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ log = logging.getLogger(__name__)
 
 #: The interval between two reads.
 EVERY_S: Final = 5.0
-#: A check is offered again after this time, because its answer may have been lost.
+#: A check is offered again after this time, because its response may have been lost.
 _AGAIN: Final = timedelta(minutes=1)
 
 
 class ConnectionChecks:
-    """The connection checks that wait for an answer."""
+    """A cache of the connection checks that are waiting for a response."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
@@ -31,7 +31,7 @@ class ConnectionChecks:
         self._offered: dict[str, tuple[datetime, datetime]] = {}  #: system → check, and when
 
     def offer(self, system_id: str, now: datetime) -> datetime | None:
-        """Return when the check was sent that this system should answer now, or None."""
+        """Offer a system its pending connection check, and return its send time or None."""
         sent_at = self._waiting.get(system_id)
         if sent_at is None:
             return None
@@ -42,15 +42,18 @@ class ConnectionChecks:
         return sent_at
 
     def read(self) -> None:
-        """Read the checks that wait.
+        """Reload the pending connection checks from the database.
 
         Raises:
-            DatabaseUnavailableError: the last ones stay.
+            DatabaseUnavailableError: the previously loaded checks remain in use.
         """
         self._waiting = waiting_checks(self._engine)
 
     async def run(self, in_thread: Callable[[Callable[[], None]], Awaitable[None]]) -> None:
-        """Read periodically until cancelled; ``in_thread`` runs the blocking query."""
+        """Reload the pending connection checks periodically until cancelled.
+
+        ``in_thread`` runs the blocking query.
+        """
         while True:
             try:
                 await in_thread(self.read)

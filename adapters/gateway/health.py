@@ -1,7 +1,7 @@
-"""``/health`` tells whether the process is alive, ``/ready`` whether it can accept documents.
+"""Serve the ``/health`` liveness probe and the ``/ready`` readiness probe.
 
-A load balancer polls ``/ready`` before it sends requests here; a supervisor polls ``/health`` to
-decide on a restart. Callers from other machines get only yes or no.
+A load balancer polls ``/ready`` to learn whether this process can accept documents. A supervisor
+polls ``/health`` to decide on a restart. Callers from other machines get only yes or no.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _LOOPBACK: Final = ("127.", "::1", "::ffff:127.")
 
 
 class _Readiness:
-    """Checks the dependencies at most once a second."""
+    """A readiness probe that checks the gateway's dependencies at most once a second."""
 
     def __init__(self, installation: Installation) -> None:
         self._installation = installation
@@ -38,7 +38,7 @@ class _Readiness:
         self._problems: dict[str, str] = {}
 
     async def problems(self) -> dict[str, str]:
-        """Return the problems by component; empty if the process is ready."""
+        """Return the readiness problems by component, or an empty dict if there are none."""
         async with self._turn:
             if time.monotonic() - self._checked_at >= _FRESH_S:
                 self._problems = await self._check()

@@ -1,4 +1,4 @@
-"""Authenticates HTTP callers by a bearer token or a TLS client certificate.
+"""Authenticate HTTP callers by a bearer token or a TLS client certificate.
 
 Behind a reverse proxy the certificate arrives in a header. The header is trusted only if the
 settings name it and the proxy's address; the proxy must remove it from incoming requests.
@@ -121,7 +121,7 @@ def is_among(address: str | None, networks: Sequence[Network]) -> bool:
 
 
 def _header_certificate(value: str) -> bytes:
-    """Parse a certificate in a header: RFC 9440 (``:Base64 of DER:``) or escaped PEM."""
+    """Parse a client certificate from a proxy header, in RFC 9440 or escaped PEM format."""
     if len(value) > _MOST_CERTIFICATE:
         raise AxisError("access.denied")
     text = value.strip()

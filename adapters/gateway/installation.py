@@ -62,13 +62,13 @@ log = logging.getLogger(__name__)
 
 #: Threads for calls to the database and the disk; also the number of connections.
 THREADS: Final = 8
-#: How long a start waits for RabbitMQ before callers are told to retry later.
+#: How long startup waits for RabbitMQ before callers are asked to retry later.
 CONNECT_S: Final = 5.0
 #: Interval (s) of the checks for a new checkpoint while a request waits for signed receipts.
 SIGNED_S: Final = 0.025
-#: Refused packages up to this size are examined for all their errors.
+#: Refused packages up to this size are diagnosed for all their errors.
 DIAGNOSED_BYTES: Final = 1024 * 1024
-#: The most deliveries whose body digests are cached between a list and a fetch.
+#: Maximum number of deliveries whose body digests are cached between a list and a fetch.
 CACHED_BODIES: Final = 20_000
 
 P = ParamSpec("P")
@@ -78,7 +78,7 @@ R = TypeVar("R")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Submitted:
-    """An accepted package and its future verdict."""
+    """A submitted package's ticket and a future for its verdict."""
 
     ticket: Ticket
     verdict: asyncio.Future[Verdict]
@@ -93,7 +93,7 @@ class Body(NamedTuple):
 
 
 class Installation:
-    """The services that APIs use; :meth:`running` runs their background tasks."""
+    """The services and background tasks shared by the APIs of a gateway process."""
 
     def __init__(self, settings: Settings, engine: Engine) -> None:
         self.settings = settings
@@ -148,7 +148,7 @@ class Installation:
         return datetime.now(UTC)
 
     async def in_thread(self, function: Callable[P, R], *args: P.args, **kwargs: P.kwargs) -> R:
-        """Run a function that waits for the database or the disk in a thread."""
+        """Run a blocking database or disk function in the thread pool."""
         loop = asyncio.get_running_loop()
         return await loop.run_in_executor(self._threads, partial(function, *args, **kwargs))
 
@@ -160,7 +160,7 @@ class Installation:
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[Installation]:
-        """Run the background tasks during the block: connections, and polls for waiting callers.
+        """Run the broker connection and the polling tasks for the duration of the block.
 
         RabbitMQ gets a moment to connect, so that the first callers after a restart are served.
         """
@@ -182,10 +182,10 @@ class Installation:
     # --- sending ---
 
     async def check_capacity(self) -> None:
-        """Check that the axis accepts more packages; call it before a body is read.
+        """Check that the axis can accept more packages, before a request body is read.
 
         Raises:
-            IntakeBusyError: it does not now; the sender must retry later.
+            IntakeBusyError: the axis is busy, and the sender must retry later.
         """
         await self.broker.backpressure.check()
 
@@ -198,7 +198,7 @@ class Installation:
         admit: Callable[[Ticket], Awaitable[None]] | None = None,
         relayed: str | None = None,
     ) -> Submitted:
-        """Accept a package from an authenticated system; its verdict is returned as a future.
+        """Submit an authenticated system's package, and return a future for its verdict.
 
         Args:
             pieces: the exact bytes.
@@ -240,7 +240,7 @@ class Installation:
         return Submitted(ticket=ticket, verdict=expected[0])
 
     async def verdict_of(self, submitted: Submitted, *, timeout_s: float) -> Verdict | None:
-        """Return the verdict, or None after the time-out.
+        """Wait for the verdict on a submitted package, and return None on timeout.
 
         After a time-out the database records that the package has no verdict yet, so that it is
         published to the relay again, even if RabbitMQ has lost its data.
@@ -278,7 +278,7 @@ class Installation:
     async def receipts_signed(
         self, request: ReceiptsRequest, since: object, *, timeout_s: float
     ) -> ReceiptPage:
-        """Return receipts of a package for its sender, once all are signed or the time is over.
+        """Return a package's receipts for its sender once all are signed, or on timeout.
 
         Args:
             request: the package.
@@ -292,8 +292,8 @@ class Installation:
         clock = asyncio.get_running_loop().time
         until = clock() + timeout_s
         while True:
-            look_at = min(clock() + POLL_AFTER_S, until)
-            while (mark := await self.published()) == since and clock() < look_at:  # noqa: ASYNC110  the notary sends no event
+            poll_at = min(clock() + POLL_AFTER_S, until)
+            while (mark := await self.published()) == since and clock() < poll_at:  # noqa: ASYNC110  the notary sends no event
                 await asyncio.sleep(SIGNED_S)
             since = mark
             page = await self._receipts_requests.submit(request)
@@ -301,7 +301,10 @@ class Installation:
                 return page
 
     async def published(self) -> object:
-        """Return a mark that changes with each checkpoint; it is read once for all that wait."""
+        """Return a marker that changes with each published checkpoint.
+
+        One read serves all waiting requests.
+        """
         now = asyncio.get_running_loop().time()
         if now - self._published_at >= SIGNED_S:
             self._published_at = now
@@ -311,7 +314,7 @@ class Installation:
     # --- receiving ---
 
     async def list_waiting(self, system_id: str, *, limit: int) -> list[ListedDelivery]:
-        """Return the waiting deliveries of a system: express first, then oldest.
+        """Return a system's pending deliveries, express ones first and then by age.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
@@ -328,11 +331,11 @@ class Installation:
             self._listed_bodies.popitem(last=False)
 
     def cached_body(self, system_id: str, delivery_id: UUID) -> Body | None:
-        """Return a delivery's body from the cache, or None; does not check access."""
+        """Return the cached digest and size of a delivery's body without checking access."""
         return self._listed_bodies.get((system_id, delivery_id))
 
     async def find_body(self, system_id: str, delivery_id: UUID) -> DeliveryWithBody:
-        """Check that a system may fetch a delivery; return it with its body's digest.
+        """Check that a system may fetch a delivery, and return it with its body's digest.
 
         Raises:
             DeliveryUnknownError, DeliveryOverError, TransitionRefusedError, AxisError: the
@@ -350,7 +353,7 @@ class Installation:
         *,
         why: str | None = None,
     ) -> Delivery:
-        """Fetch, confirm or refuse a delivery for a system; idempotent.
+        """Record a system's fetch, confirmation or refusal of a delivery, idempotently.
 
         Raises:
             DeliveryUnknownError, DeliveryOverError, TransitionRefusedError: it is not allowed.
@@ -395,7 +398,7 @@ def open_installation(settings: Settings) -> Installation:
 
 
 async def _keep_running(run: Callable[[], Awaitable[None]]) -> None:
-    """Run a task until cancelled; if it fails with a bug, log it and restart the task."""
+    """Run a task until cancelled, logging unexpected errors and restarting it."""
     while True:
         try:
             await run()

@@ -1,6 +1,7 @@
-"""Rate limits and quotas: requests, packages and bytes by system, failed attempts by address.
+"""Enforce rate limits and quotas per system, and limit failed attempts per address.
 
-Counted by the library ``limits``, in this process or in a store that several processes share.
+The ``limits`` library does the counting, in this process or in a store that several processes
+share.
 """
 
 from __future__ import annotations
@@ -26,19 +27,19 @@ SWEPT_EVERY_S: Final = 30.0
 
 
 class _Windows(NamedTuple):
-    """The counts of the present window of time and of the one before it."""
+    """The hit counts of the current and the previous rate limit window."""
 
-    number: int  #: of the present window: time since the epoch divided by the length of a window
+    number: int  #: index of the current window (epoch time divided by the window length)
     before: int
     hits: int
-    until: float  #: neither counts from then on
+    until: float  #: the time at which both counts expire
 
 
 class _Memory(MemoryStorage):
-    """Counters in memory.
+    """A lightweight in-memory storage for sliding window counters.
 
-    The library's own take a seventh of the gateway's time for a submission, and start a thread with
-    nearly every hit.
+    The library's own storage takes a seventh of the gateway's time for a submission, and starts a
+    thread on nearly every hit.
     """
 
     def __init__(self) -> None:
@@ -50,7 +51,7 @@ class _Memory(MemoryStorage):
     def acquire_sliding_window_entry(
         self, key: str, limit: int, expiry: int, amount: int = 1
     ) -> bool:
-        """Count, unless that exceeds the limit."""
+        """Record a hit unless it would exceed the limit, and return whether it was recorded."""
         now = time.time()
         with self._turn:
             windows = self._now(key, expiry, now)
@@ -62,7 +63,7 @@ class _Memory(MemoryStorage):
             return True
 
     def get_sliding_window(self, key: str, expiry: int) -> tuple[int, float, int, float]:
-        """Return both counts, each with the seconds for which it still matters."""
+        """Return the previous and current window counts, each with its remaining seconds."""
         now = time.time()
         windows, left = self._now(key, expiry, now), _left(expiry, now)
         return windows.before, left if windows.before else 0.0, windows.hits, left + expiry
@@ -83,12 +84,12 @@ class _Memory(MemoryStorage):
 
 
 def _left(expiry: int, now: float) -> float:
-    """Return how many seconds the present window still lasts."""
+    """Return the seconds remaining in the current rate limit window."""
     return expiry - now % expiry
 
 
 def parse_rate(text: str, *, source: str) -> RateLimitItem:
-    """Return the rate of a setting.
+    """Parse a rate limit setting such as ``10/minute``.
 
     Raises:
         AxisError: ``settings.invalid``: it is not of the form ``NUMBER/minute``.
@@ -101,10 +102,10 @@ def parse_rate(text: str, *, source: str) -> RateLimitItem:
 
 
 class Limits:
-    """Counts requests and refuses excess; shared by all APIs of a process."""
+    """The rate limiter and quota counter shared by all APIs of a gateway process."""
 
     def __init__(self, settings: GatewaySettings) -> None:
-        """Read the limits.
+        """Parse the rate limits and quotas from the gateway settings.
 
         Raises:
             AxisError: ``settings.invalid``: one of them is not of the form ``NUMBER/minute``.
@@ -122,10 +123,10 @@ class Limits:
         self._window = SlidingWindowCounterRateLimiter(store)
 
     def demand_rate(self, system_id: str) -> None:
-        """Count a request of a system.
+        """Count a system's request and raise an error if its rate limit is exceeded.
 
         Raises:
-            AxisError: ``http.rate``: too many.
+            AxisError: ``http.rate``: the system has sent too many requests.
         """
         if not self._window.hit(self._rate, "rate", system_id):
             raise AxisError(
@@ -135,17 +136,17 @@ class Limits:
             )
 
     def demand_anonymous(self, *names: str) -> None:
-        """Count a failed authentication from an address, or as a system from an address.
+        """Count a failed authentication for an address, or for an address and a system.
 
         Raises:
-            AxisError: ``http.rate``: too many.
+            AxisError: ``http.rate``: there were too many failed attempts.
         """
         if not self._window.hit(self._anonymous, "anonymous", *names):
             after = self._after(self._anonymous, "anonymous", *names)
             raise AxisError("http.rate", limit=str(self._anonymous), retry_after_s=after)
 
     def refuse_guessing(self, *names: str) -> None:
-        """Refuse whoever has failed too often; asked before work that a guess would cost.
+        """Refuse a caller with too many failed authentications, before checking its secret.
 
         Raises:
             AxisError: ``http.rate``: too many failed authentications were counted for these names.
@@ -155,7 +156,9 @@ class Limits:
             raise AxisError("http.rate", limit=str(self._anonymous), retry_after_s=after)
 
     def demand_quota(self, system_id: str, size_bytes: int) -> None:
-        """Count a package of a system; its bytes are counted by :meth:`charged` as they come.
+        """Count a package against a system's quota, and check that its size still fits.
+
+        The bytes are counted by :meth:`charged` as they arrive.
 
         Raises:
             AxisError: ``http.quota``: the system's quota of packages or bytes is used up.
@@ -167,7 +170,7 @@ class Limits:
             raise self._no_bytes(system_id)
 
     async def charged(self, system_id: str, pieces: AsyncIterable[bytes]) -> AsyncIterator[bytes]:
-        """Yield the pieces of a body, and count the bytes that really come.
+        """Yield the chunks of a request body while counting them against the byte quota.
 
         Raises:
             AxisError: ``http.quota``: the system's quota of bytes is used up.
@@ -192,7 +195,7 @@ class Limits:
         return AxisError("http.quota", limit=limit, retry_after_s=after)
 
     def count(self, item: RateLimitItem, *names: str) -> int:
-        """Count against an API's own limit; return the seconds until a retry, 0 if allowed now."""
+        """Count a hit against a custom limit, and return the seconds to wait (0 if allowed)."""
         return 0 if self._window.hit(item, *names) else self._after(item, *names)
 
     def _after(self, item: RateLimitItem, *names: str) -> int:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class Listed(NamedTuple):
-    """The directory at one version, with indexes for queries."""
+    """One version of the office directory, with indexes for queries."""
 
     directory: Directory
     names: NameIndex
@@ -23,14 +23,16 @@ class Listed(NamedTuple):
 
 
 class Offices:
-    """The directory in memory."""
+    """An in-memory cache of the office directory."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
         self._listed = Cached(self._reload)
 
     def current(self) -> Listed:
-        """Return the current directory; call it in a thread, because the first load takes seconds.
+        """Return the current directory, reloading it if necessary.
+
+        Call this in a thread, because the first load takes seconds.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.

@@ -1,12 +1,13 @@
 """The server's HTTP protocol class, with limits against slow or malformed requests.
 
-It limits what the parser (llhttp) accepts and the server would otherwise wait for or collect
-without bound: long or slow headers, chunks with more framing than data, and headers after the body.
-An offer to upgrade is ignored, as RFC 9110 §7.8 allows; the parser would otherwise take the body
-for the next request. A TLS client's certificate is passed on by the ASGI TLS extension.
+It limits input that the parser (llhttp) accepts and that the server would otherwise wait for or
+collect without bound: long or slow headers, chunks with more framing than data, and headers after
+the body. An offer to upgrade is ignored, as RFC 9110 §7.8 allows, because the parser would
+otherwise treat the body as the next request. A TLS client's certificate is passed on by the ASGI
+TLS extension.
 
-Callers can always read their answer: also HTTP/1.0 clients, which do not know chunks, and clients
-that send their whole request first although it was refused at its beginning.
+Callers can always read their response. This includes HTTP/1.0 clients, which do not support chunks,
+and clients that finish sending a request that was refused at its beginning.
 """
 
 from __future__ import annotations
@@ -32,18 +33,21 @@ from axis.settings import GatewaySettings
 
 #: Bytes of chunk framing that are always allowed.
 FRAMING_FREE: Final = 64 * 1024
-#: A body that continues after its answer is read and discarded, so that the answer arrives: for
-#: this time (s) …
+#: A request body that continues after the response is read and discarded, so that the response
+#: arrives. This is the initial time (s) allowed for that.
 LINGER_S: Final = 3.0
-#: … and longer while it keeps this rate (bytes/s) …
+#: The time is extended while the body keeps this rate (bytes/s).
 LINGER_PACE: Final = 16 * 1024
-#: … but never longer than this (s), nor for more bytes than these.
+#: The maximum time (s) and the maximum number of bytes for discarding a body.
 LINGER_MOST_S: Final = 600.0
 LINGER_BYTES: Final = 256 * 1024 * 1024
 
 
 class GuardedProtocol(HttpToolsProtocol):
-    """One connection; :func:`guarded` creates a subclass for given settings."""
+    """An HTTP/1.1 connection that enforces limits on header size, framing and time.
+
+    :func:`guarded` creates a subclass for given settings.
+    """
 
     head_bytes: ClassVar[int] = 32 * 1024
     head_s: ClassVar[float] = 10.0
@@ -59,22 +63,23 @@ class GuardedProtocol(HttpToolsProtocol):
         self._body_bytes = 0
         self._head_timer: asyncio.TimerHandle | None = None
         self._linger_timer: asyncio.TimerHandle | None = None
-        self._answered_at: float | None = None  #: when, if its body still arrives
+        #: response time, while the request body is still arriving
+        self._answered_at: float | None = None
         self._discarded = 0  #: bytes of that body discarded since then
         self._closes = False  #: close the connection after that body
         self._tls: dict[str, Any] | None = None
         self._upgrade_offered = False  #: the parser stopped after a head with an upgrade offer
         self._repeats_head = False  #: the new parser repeats callbacks of the old one
-        self._refused = False  #: discard input until the caller has the answer
+        self._refused = False  #: discard input until the caller has the response
 
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
-        """Start the time limit for the first head."""
+        """Start the timeout for receiving the first request's headers."""
         super().connection_made(transport)
         self._tls = _tls_extension(transport)
         self._start_head_timer()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Clean up."""
+        """Cancel the connection's timers and release the application wrapper."""
         self._stop_head_timer()
         if self._linger_timer is not None:
             self._linger_timer.cancel()
@@ -112,7 +117,7 @@ class GuardedProtocol(HttpToolsProtocol):
             self.send_400_response("")
 
     def _ignore_upgrade(self, rest: bytes) -> None:
-        """Continue after a head that offers an upgrade, ignoring the offer."""
+        """Continue parsing a request that offers a protocol upgrade, ignoring the offer."""
         framing = (b"content-length", b"transfer-encoding")
         head = [
             b"POST / HTTP/1.1",
@@ -127,7 +132,7 @@ class GuardedProtocol(HttpToolsProtocol):
             self._feed(rest)
 
     def on_message_begin(self) -> None:
-        """Start a request's head."""
+        """Begin parsing the headers of a new request."""
         if self._repeats_head:
             return
         super().on_message_begin()
@@ -137,21 +142,21 @@ class GuardedProtocol(HttpToolsProtocol):
             self.scope["extensions"] = {"tls": self._tls}  # type: ignore[dict-item]
 
     def on_url(self, url: bytes) -> None:
-        """Add a piece of the target."""
+        """Handle a fragment of the request target and count its size."""
         if self._repeats_head:
             return
         self._head_size += len(url)
         super().on_url(url)
 
     def on_header(self, name: bytes, value: bytes) -> None:
-        """Add a header; headers after the body are ignored."""
+        """Handle a request header, ignoring trailers after the body."""
         if not self._in_head or self._repeats_head:
             return
         self._head_size += len(name) + len(value) + 4
         super().on_header(name, value)
 
     def on_headers_complete(self) -> None:
-        """End the head; the front refuses a head that arrived at once but is too long."""
+        """Finish the request headers and record their size for the router's size check."""
         if self._repeats_head:
             return
         self._upgrade_offered = self.parser.should_upgrade()
@@ -163,12 +168,12 @@ class GuardedProtocol(HttpToolsProtocol):
         super().on_headers_complete()
 
     def on_body(self, body: bytes) -> None:
-        """Add a piece of the body."""
+        """Handle a chunk of the request body and count its size."""
         self._body_bytes += len(body)
         super().on_body(body)
 
     def on_message_complete(self) -> None:
-        """End the request; the next one begins with a head."""
+        """Finish the current request and reset the counters for the next one."""
         if self._upgrade_offered:
             return  # only the old parser is done; the body is still to come
         super().on_message_complete()
@@ -179,7 +184,7 @@ class GuardedProtocol(HttpToolsProtocol):
         self._body_fed = self._body_bytes = 0
 
     def on_response_complete(self) -> None:
-        """End the answer; the rest of its request is read only within limits."""
+        """Finish the response, and discard any remaining request body within limits."""
         super().on_response_complete()
         if self.transport.is_closing() or not self.cycle.response_complete:
             return
@@ -192,7 +197,7 @@ class GuardedProtocol(HttpToolsProtocol):
             self.transport.close()
 
     def _linger(self, since: float) -> None:
-        """Wait for the rest of a body that was already answered, or close the connection."""
+        """Wait for the rest of a request body after responding, or close the connection."""
         if self._linger_timer is not None:
             self._linger_timer.cancel()
         granted_s = min(LINGER_S + self._discarded / LINGER_PACE, LINGER_MOST_S)
@@ -204,7 +209,10 @@ class GuardedProtocol(HttpToolsProtocol):
             self._linger_timer = self.loop.call_later(pause_s, self.transport.close)
 
     def _end_lingering(self) -> None:
-        """Continue after such a body has arrived: with no unread bytes, the answer gets through."""
+        """Close or keep alive the connection once the leftover request body is discarded.
+
+        With no unread bytes left, the response reaches the caller.
+        """
         self._answered_at = None
         if self._linger_timer is not None:
             self._linger_timer.cancel()
@@ -217,7 +225,7 @@ class GuardedProtocol(HttpToolsProtocol):
             )
 
     async def _run_app(self, app: ASGIApp, scope: Scope, receive: Receive, send: Send) -> None:
-        """Run the application, and end the answer so that the caller can tell it is complete."""
+        """Run the ASGI application, making sure the caller can detect a truncated response."""
         cycle: RequestResponseCycle = send.__self__  # type: ignore[attr-defined]
         ends_with_connection = False
 
@@ -235,23 +243,23 @@ class GuardedProtocol(HttpToolsProtocol):
                     cycle.chunked_encoding = False
             await send(message)
             if cycle.more_body:
-                # Closing with unread bytes would make the caller lose the answer.
+                # Closing with unread bytes would make the caller lose the response.
                 self._closes, cycle.keep_alive = not cycle.keep_alive, True
 
         try:
             await app(scope, receive, send_on)
         except BaseException:
             if ends_with_connection and not cycle.response_complete:
-                _reset(cycle.transport)  # a normal close would make half an answer look complete
+                _reset(cycle.transport)  # a normal close would hide the truncation
             raise
 
     def send_400_response(self, msg: str) -> None:
-        """Answer malformed input."""
+        """Respond to malformed input with status 400 and problem details."""
         self._refuse(400, AxisError("http.malformed", reason="the parser stopped"))
 
     def _refuse(self, status: int, error: AxisError) -> None:
         self._stop_head_timer()
-        if self._answered_at is not None:  # the caller already has its answer
+        if self._answered_at is not None:  # the caller already has its response
             self.transport.close()
             return
         refusal = error.refusal
@@ -283,7 +291,7 @@ class GuardedProtocol(HttpToolsProtocol):
             cycle.message_event.set()
         self._refused = True
         self._unset_keepalive_if_required()
-        # Closing while bytes still arrive would also make the caller lose the answer.
+        # Closing while bytes still arrive would also make the caller lose the response.
         if self.transport.can_write_eof():
             self.transport.write_eof()
             self._linger_timer = self.loop.call_later(LINGER_S, self.transport.close)
@@ -305,7 +313,7 @@ class GuardedProtocol(HttpToolsProtocol):
 
 
 def guarded(settings: GatewaySettings) -> type[GuardedProtocol]:
-    """Return the protocol class with the limits of the settings."""
+    """Create an HTTP protocol class with the limits from the gateway settings."""
     bounds = {name: getattr(settings, name) for name in ("head_bytes", "head_s", "body_s")}
     return type("Guarded", (GuardedProtocol,), bounds)
 

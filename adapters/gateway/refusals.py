@@ -1,4 +1,4 @@
-"""Converts refusals to problem details (RFC 9457) with code, next step and caller's language."""
+"""Convert refusals to RFC 9457 problem details in the caller's language."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ _SHOWN_WHOLE: Final = frozenset({"intake.busy", "intake.set-aside"})
 
 
 def shown(refusal: Refusal) -> Refusal:
-    """Return a refusal without details of our machines, for a caller."""
+    """Remove internal details such as hosts and paths from a refusal before sending it."""
     if refusal.fault is Fault.INPUT or refusal.code in _SHOWN_WHOLE:
         return refusal
     if refusal.code.partition(".")[0] in {"http", "part"}:
@@ -91,7 +91,7 @@ def status_of(refusal: Refusal) -> int:
 
 
 def language_of(header: str | None) -> Lang:
-    """Return the language that Accept-Language prefers: Vietnamese or (default) English."""
+    """Choose Vietnamese or English from an Accept-Language header, defaulting to English."""
     best: tuple[float, Lang] = (0.0, "en")
     for item in (header or "").split(",")[:16]:
         name, _, parameters = item.strip().partition(";")
@@ -117,7 +117,7 @@ def problem(
     more: Mapping[str, Any] | None = None,
     prefix: str = "",
 ) -> bytes:
-    """Return the JSON of problem details.
+    """Encode a refusal as an RFC 9457 problem details JSON document.
 
     Args:
         refusal: the main refusal.
@@ -143,7 +143,7 @@ def problem(
 
 
 def describe(refusal: Refusal, lang: Lang) -> dict[str, Any]:
-    """Return a refusal as members of a JSON object."""
+    """Convert a refusal to a dict with its code, fault, message, hint and location."""
     refusal = shown(refusal)
     members: dict[str, Any] = {
         "code": refusal.code,
@@ -177,5 +177,5 @@ def headers_of(refusal: Refusal) -> Iterable[tuple[str, str]]:
 
 
 def as_refusal(error: Exception) -> Refusal:
-    """Return the refusal for any exception; an unexpected one gives no details."""
+    """Convert any exception to a refusal, hiding the details of unexpected errors."""
     return error.refusal if isinstance(error, AxisError) else AxisError().refusal

@@ -1,4 +1,4 @@
-"""Reads request bodies in pieces, with limits on size and time."""
+"""Read request bodies in chunks, with limits on size and time."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ def length_of(scope: Scope) -> int | None:
 async def read_pieces(
     scope: Scope, receive: Receive, *, limit: int, patience_s: float, must_end: bool = True
 ) -> AsyncIterator[bytes]:
-    """Yield the body in pieces of up to 256 KiB.
+    """Yield the request body in chunks of about 256 KiB, enforcing size and time limits.
 
     Args:
         scope: ASGI scope of the request.
         receive: the ASGI receive function.
-        limit: the most bytes allowed.
+        limit: the maximum body size in bytes.
         patience_s: the longest pause (s) without data.
         must_end: raise an error if the body is cut off; otherwise end with what arrived.
 
@@ -72,6 +72,9 @@ async def read_pieces(
 
 
 async def read_whole(scope: Scope, receive: Receive, *, limit: int, patience_s: float) -> bytes:
-    """Return a small body as one value; see :func:`read_pieces` for limits and errors."""
+    """Read a small request body into memory.
+
+    See :func:`read_pieces` for limits and errors.
+    """
     pieces = read_pieces(scope, receive, limit=limit, patience_s=patience_s)
     return b"".join([piece async for piece in pieces])

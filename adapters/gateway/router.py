@@ -1,4 +1,4 @@
-"""Dispatches requests to the APIs, answers unknown paths, and turns all errors into answers."""
+"""Route requests to the APIs, and convert unknown paths and errors to error responses."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from axis.settings import GatewaySettings
 
 log = logging.getLogger(__name__)
 
-#: Sent with every answer.
+#: Headers sent with every response.
 ALWAYS: Final = ((b"x-content-type-options", b"nosniff"), (b"cache-control", b"no-store"))
 #: Sent over HTTPS only (RFC 6797 §7.2).
 _STRICT: Final = (b"strict-transport-security", b"max-age=31536000")
@@ -30,7 +30,7 @@ _UNCOMPRESSED: Final = (b"", b"identity")
 
 
 class Front:
-    """The ASGI application of a gateway."""
+    """The gateway's top-level ASGI application, which routes requests to the APIs."""
 
     def __init__(
         self,
@@ -38,7 +38,7 @@ class Front:
         settings: GatewaySettings,
         connections: Callable[[], int],
     ) -> None:
-        """Keep the APIs.
+        """Initialize the router with the APIs that it serves.
 
         Args:
             apis: applications by path prefix, such as ``/v1``.
@@ -57,7 +57,7 @@ class Front:
             self._app = ProxyHeadersMiddleware(self._route, trusted_hosts=list(settings.proxies))  # type: ignore[arg-type, assignment]
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer one request."""
+        """Handle one HTTP request."""
         if scope["type"] != "http":
             return
         request_id = f"{self._run}{next(self._numbers):08x}"
@@ -70,10 +70,10 @@ class Front:
         state["from_proxy"] = bool(self._proxies) and is_among(
             client[0] if client else None, self._proxies
         )
-        answer = _Answer(send, request_id, self._api_name(scope["path"]), scope)
+        response = _Answer(send, request_id, self._api_name(scope["path"]), scope)
         try:
             self._admit(scope)
-            await self._app(scope, receive, answer.send)
+            await self._app(scope, receive, response.send)
         except asyncio.CancelledError:
             raise
         except Exception as error:
@@ -86,9 +86,9 @@ class Front:
             elif not isinstance(error, AxisError) or error.fault is Fault.AXIS:
                 # The boundary: the log gets the traceback, the caller a request id to quote.
                 log.exception("a request failed", extra={"request": request_id})
-            if answer.started:
-                raise  # the server closes the connection: half an answer must not look complete
-            await refuse(scope, answer.send, as_refusal(error))
+            if response.started:
+                raise  # the server closes the connection, so the truncation is visible
+            await refuse(scope, response.send, as_refusal(error))
 
     def _remove_prefix(self, path: str) -> str:
         """Return a path without the public prefix, which a proxy may or may not have removed."""
@@ -96,7 +96,7 @@ class Front:
         return rest if rest.startswith("/") and self._api_name(rest) != "none" else path
 
     def _api_name(self, path: str) -> str:
-        """Return an API's name for metrics; never text chosen by the caller."""
+        """Return the API name of a path as a metric label, which the caller cannot choose."""
         mount = "/" + path[1:].partition("/")[0]
         return mount[1:] if mount in self._apis else "none"
 
@@ -122,7 +122,7 @@ class Front:
 
 
 class _Answer:
-    """Sends an answer with the headers that every answer has."""
+    """An ASGI send wrapper that adds the standard headers and records response metrics."""
 
     def __init__(self, send: Send, request_id: str, api: str, scope: Scope) -> None:
         self._send = send
@@ -143,7 +143,7 @@ class _Answer:
             always = (*ALWAYS, _STRICT) if self._scope["scheme"] == "https" else ALWAYS
             headers += [header for header in always if header[0] not in names]
             headers.append((b"request-id", self._id))
-            # Headers that an API adds to all answers of this operation, including errors.
+            # Headers that an API adds to all responses of this operation, including errors.
             fields: Mapping[str, str] = self._scope["state"].get("fields", {})
             headers += [(name.encode(), value.encode()) for name, value in fields.items()]
             message = {**message, "headers": headers}
@@ -157,7 +157,7 @@ async def refuse(
     *,
     more: Mapping[str, Any] | None = None,
 ) -> None:
-    """Answer with problem details (RFC 9457) in the caller's language."""
+    """Send a refusal as RFC 9457 problem details in the caller's language."""
     accepted = next((v for n, v in scope["headers"] if n == b"accept-language"), b"")
     body = problem(
         refusal,

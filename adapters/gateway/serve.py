@@ -1,4 +1,4 @@
-"""Runs the HTTP server: starts all APIs, listens, and shuts down without cutting off answers."""
+"""Run the HTTP server with all APIs, and shut it down gracefully."""
 
 from __future__ import annotations
 
@@ -42,9 +42,9 @@ def run(
     """Run the HTTP server until SIGTERM or SIGINT.
 
     Args:
-        settings: of the installation.
+        settings: the settings of the installation.
         listening: set once the server listens.
-        around: returns an application that answers in place of an API, and may call it.
+        around: middleware that wraps each API's application.
 
     Raises:
         AxisError: ``gateway.address``: something else listens there.
@@ -71,7 +71,7 @@ def run(
 async def serving(
     installation: Installation, *, around: Around | None = None
 ) -> AsyncIterator[str]:
-    """Serve all APIs inside the block; yields the server's URL. ``around``: see :func:`run`.
+    """Serve all APIs for the duration of a ``with`` block, and yield the server's URL.
 
     Raises:
         AxisError: ``gateway.address``: something else listens there.
@@ -79,10 +79,10 @@ async def serving(
     """
     settings = installation.settings
     limits = Limits(settings.gateway)
-    made = {make: make(installation, limits) for make in dict.fromkeys(APIS.values())}
+    apps = {make: make(installation, limits) for make in dict.fromkeys(APIS.values())}
     if around is not None:
-        made = {make: around(app) for make, app in made.items()}
-    apis = {path: made[make] for path, make in APIS.items()}
+        apps = {make: around(app) for make, app in apps.items()}
+    apis = {path: apps[make] for path, make in APIS.items()}
     async with (
         installation.running(),
         answering(settings, apis, ending=installation.arrivals.close) as url,
@@ -94,7 +94,7 @@ async def serving(
 async def answering(
     settings: Settings, apis: Mapping[str, ASGIApp], *, ending: Callable[[], None] | None = None
 ) -> AsyncIterator[str]:
-    """Serve applications inside the block; yields the server's URL.
+    """Serve ASGI applications for the duration of a ``with`` block, and yield the URL.
 
     Args:
         settings: the gateway's settings, and the location of its TLS files.
@@ -134,7 +134,10 @@ def check_address(settings: GatewaySettings) -> None:
 
 
 def _listen(settings: GatewaySettings) -> socket.socket:
-    """Return the listening socket; uvicorn's own function leaks it if the address is in use."""
+    """Create the listening socket.
+
+    Uvicorn's own function leaks the socket if the address is in use.
+    """
     family = socket.AF_INET6 if ":" in settings.host else socket.AF_INET
     listening = socket.socket(family)
     try:
@@ -158,12 +161,15 @@ class _Server(uvicorn.Server):
         self._ends = asyncio.Event()
 
     def end(self) -> None:
-        """Shut down."""
+        """Request a graceful shutdown of the server."""
         self.should_exit = True
         self._ends.set()
 
     async def main_loop(self) -> None:
-        """Renew the header ``Date`` every second until :meth:`end`; ticks of uvicorn take 0.1 s."""
+        """Refresh the ``Date`` header once a second until shutdown.
+
+        Uvicorn's own loop wakes up every 0.1 s.
+        """
         while not await self.on_tick(0):
             with suppress(TimeoutError):
                 async with asyncio.timeout(1):
@@ -171,7 +177,7 @@ class _Server(uvicorn.Server):
 
     @contextmanager
     def capture_signals(self) -> Iterator[None]:
-        """Leave signals to :func:`run`."""
+        """Install no signal handlers, because :func:`run` handles signals."""
         yield
 
 
@@ -187,7 +193,7 @@ def _config(settings: Settings, app: ASGIApp) -> uvicorn.Config:
         lifespan="off",
         log_config=None,
         access_log=False,
-        proxy_headers=False,  # front.py handles trusted proxies itself
+        proxy_headers=False,  # router.py handles trusted proxies itself
         server_header=False,
         backlog=BACKLOG,
         timeout_keep_alive=int(gateway.idle_s),

@@ -1,4 +1,4 @@
-"""Gives waiting requests their verdicts: from the relay's notice, or by polling if it was lost.
+"""Pass verdicts to waiting requests, from the relay's notices or by polling the database.
 
 One database query serves all waiting requests.
 """
@@ -20,7 +20,7 @@ log = logging.getLogger(__name__)
 
 #: After this time (s) without a notice the verdicts are polled.
 POLL_AFTER_S: Final = 1.0
-#: The most packages in one query.
+#: Maximum number of packages in one query.
 MOST: Final = 500
 
 
@@ -28,10 +28,10 @@ Load = Callable[[Collection[UUID]], Awaitable[Mapping[UUID, Verdict]]]
 
 
 class Verdicts:
-    """Futures by package; :meth:`run` resolves them."""
+    """A registry of futures that are resolved when the verdicts on packages arrive."""
 
     def __init__(self, load: Load) -> None:
-        """Store the query.
+        """Initialize the registry with the function that loads verdicts.
 
         Args:
             load: returns the verdicts that exist for the given packages.
@@ -43,7 +43,7 @@ class Verdicts:
         self._has_notified = asyncio.Event()
 
     def expect(self, package_id: UUID, *, since: datetime | None = None) -> asyncio.Future[Verdict]:
-        """Return a future for a package's verdict; call it before the package is published.
+        """Register a future for a package's verdict, before the package is published.
 
         A refusal from before ``since`` belongs to an earlier submission and is ignored.
         """
@@ -55,7 +55,7 @@ class Verdicts:
         return future
 
     async def wait(self, future: asyncio.Future[Verdict], *, timeout_s: float) -> Verdict | None:
-        """Return the verdict, or None after the time-out."""
+        """Wait for a verdict future, and return None on timeout."""
         try:
             async with asyncio.timeout(timeout_s):
                 return await future
@@ -63,7 +63,7 @@ class Verdicts:
             return None
 
     def notify(self, package_id: UUID, verdict: Verdict | None = None) -> None:
-        """Handle the relay's notice of a verdict; without its content, it is read."""
+        """Handle a verdict notice, scheduling a database read if it lacks the verdict itself."""
         if verdict is not None:
             self._resolve(package_id, verdict)
         elif package_id in self._waiting:
@@ -93,7 +93,7 @@ class Verdicts:
                 self._resolve(package_id, verdict, is_new=package_id in notified)
 
     def _resolve(self, package_id: UUID, verdict: Verdict, *, is_new: bool = True) -> None:
-        """Resolve the futures of a package; a verdict found by polling may be an earlier one."""
+        """Resolve the futures of a package, skipping polled verdicts that may be outdated."""
         for future in list(self._waiting.get(package_id, ())):
             is_old = not is_new and may_change(verdict.package, self._since.get(future))
             if not future.done() and not is_old:

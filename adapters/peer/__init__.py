@@ -1,1 +1,1 @@
-"""Links to other axes: forwards packages unchanged, and records their progress there."""
+"""Links to other axis installations, which forward packages and track their progress."""

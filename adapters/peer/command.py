@@ -1,4 +1,4 @@
-"""The commands ``axis peer``: other axes, and the links to them."""
+"""The ``axis peer`` commands, which manage the links to other axis installations."""
 
 from __future__ import annotations
 

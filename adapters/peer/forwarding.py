@@ -1,8 +1,8 @@
-"""Forwards packages to another axis, and records its answers.
+"""Forward packages to a peer axis and record its responses.
 
-Every step can be repeated: the same bytes are the same package there too. What the other axis does
-not accept now is sent again at growing intervals; a delivery is refused here only if the bytes
-themselves are at fault.
+Every step can be repeated, because the peer also treats the same bytes as the same package. A
+package that the peer does not accept now is retried at growing intervals. A delivery is refused
+here only if the bytes themselves are at fault.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ AT_ONCE: Final = 8
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Onward:
-    """Forwards packages to one other axis."""
+    """A worker that forwards packages to one peer axis."""
 
     engine: sa.Engine
     bodies: Bodies
@@ -60,7 +60,7 @@ class Onward:
     clock: Callable[[], datetime]
 
     async def round(self, client: AsyncClient) -> int:
-        """Forward waiting packages; return the number of deliveries that the other axis answered.
+        """Forward the pending packages, and return how many deliveries the peer decided on.
 
         Raises:
             UnreachableError: it does not answer; nothing is lost, and the rest stays queued.
@@ -72,27 +72,27 @@ class Onward:
         if not waiting:
             return 0
         their_origin = await client.run(log_name())
-        turns, down = asyncio.Semaphore(AT_ONCE), list[AxisError]()
+        semaphore, link_errors = asyncio.Semaphore(AT_ONCE), list[AxisError]()
 
         async def send_on(bundle: Bundle) -> int:
-            async with turns:
-                if down:
+            async with semaphore:
+                if link_errors:
                     return 0
                 try:
                     return await self._send_or_record_why(client, bundle, their_origin)
                 except AxisError as error:
-                    down.append(error)
+                    link_errors.append(error)
                     return 0
 
         answered = await asyncio.gather(*map(send_on, waiting))
-        if down:
-            raise down[0]
+        if link_errors:
+            raise link_errors[0]
         return sum(answered)
 
     async def _send_or_record_why(
         self, client: AsyncClient, bundle: Bundle, their_origin: str
     ) -> int:
-        """Forward one package; an error of this package is recorded and does not stop others.
+        """Forward one package, recording any package-specific error instead of raising it.
 
         Raises:
             AxisError: the link or our database is down, which does not concern the package.
@@ -128,24 +128,24 @@ class Onward:
             AxisError: ``peer.not-judged``: the other axis gave no verdict in time.
             Exception: any other error, here or there.
         """
-        # 1. Record the fetch before sending: from here a recall must ask the office, not stop it.
+        # 1. Record the fetch before sending. From now on a recall needs the office's consent.
         outgoing = await asyncio.to_thread(
             begin_forwarding, self.engine, self.sealer, self.system_id, bundle, now=self.clock()
         )
         if outgoing is None:
             return 0
-        # 2. Send separate attachments, then the package. Repeating this is idempotent.
+        # 2. Send the detached attachments, then the package. Repeating this is idempotent.
         for digest in outgoing.parts:
             async with body_file(self.bodies, digest) as part:
                 await client.bring(part)
-        there = await self._submit(client, outgoing)
-        if there.state != "accepted":
+        submission = await self._submit(client, outgoing)
+        if submission.state != "accepted":
             raise AxisError("peer.not-judged")
         # 3. Record the ledger entry by which the other axis accepted.
-        entry = await self._entry(client, there.package_id, their_origin)
+        entry = await self._entry(client, submission.package_id, their_origin)
         now = self.clock()
         await asyncio.to_thread(
-            record_acceptance, self.engine, self.sealer, outgoing, there.package_id, entry, now=now
+            record_acceptance, self.engine, self.sealer, outgoing, submission.package_id, entry, now=now
         )
         return len(outgoing.bundle.deliveries)
 
@@ -156,7 +156,7 @@ class Onward:
             return await client.run(submit(body, key=None, wait_s=VERDICT_S, headers=headers))
 
     async def _entry(self, client: AsyncClient, package_id: UUID, their_origin: str) -> str:
-        """Return the other axis's acceptance entry: its log's name, a blank, the entry's id."""
+        """Return the peer's acceptance entry as its log name and entry id, space-separated."""
         step = await client.run(step_of(package_id, Event.SUBMISSION_ACCEPTANCE.value))
         if step is None or step.entry_id is None:
             raise AxisError(

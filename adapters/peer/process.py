@@ -1,4 +1,4 @@
-"""The process that keeps the links to other axes: forwards packages and queries their progress.
+"""Run the process that forwards packages to peer axes and polls their progress.
 
 Both directions of a link run independently. After an error a direction is retried at growing
 intervals of up to a minute; waiting packages stay in the database.
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 PAUSE_S: Final = 1.0  #: pause between two rounds of an idle link
-LOOK_S: Final = 5.0  #: how often new axes are looked for
+LOOK_S: Final = 5.0  #: how often the list of peers is reloaded
 
 
 class Way(StrEnum):
@@ -49,7 +49,7 @@ class Way(StrEnum):
 
 
 class Links:
-    """The links of one axis to all others."""
+    """The manager of the links from this axis to all its peers."""
 
     def __init__(
         self,
@@ -88,28 +88,28 @@ class Links:
             await asyncio.gather(*running.values(), return_exceptions=True)
 
     async def round(self, peer: Peer) -> int:
-        """Run one round in both directions of a link; return how many deliveries advanced.
+        """Run one pass in both directions of a link, and return how many deliveries advanced.
 
         Raises:
             AxisError: the link is down or another error occurred; it has been recorded.
         """
-        moved = await asyncio.gather(
+        progressed = await asyncio.gather(
             *(self._round(peer, way) for way in Way), return_exceptions=True
         )
-        for result in moved:
+        for result in progressed:
             if isinstance(result, BaseException):
                 raise result
-        return sum(result for result in moved if isinstance(result, int))
+        return sum(result for result in progressed if isinstance(result, int))
 
     async def _round(self, peer: Peer, way: Way) -> int:
         now = self._clock()
         try:
             async with self.client(peer) as client:
                 if way is Way.BACK:
-                    moved = await self._back(peer).round(client)
+                    progressed = await self._back(peer).round(client)
                 else:
-                    moved = await self.onward(peer).round(client)
-                    if not moved:
+                    progressed = await self.onward(peer).round(client)
+                    if not progressed:
                         await client.me()  # checks the link even when it is idle
         except DatabaseUnavailableError:
             raise
@@ -117,13 +117,13 @@ class Links:
             await self._note(peer, way, str(error), now)
             raise
         await self._note(peer, way, None, now)
-        return moved
+        return progressed
 
     async def _keep(self, peer: Peer, way: Way, stop: asyncio.Event) -> None:
         pause_s = PAUSE_S
         while not stop.is_set():
             try:
-                moved = await self._round(peer, way)
+                progressed = await self._round(peer, way)
             except Exception as error:
                 pause_s = min(pause_s * 2, self._settings.peer.retry_most_s)
                 log.warning(
@@ -132,12 +132,12 @@ class Links:
                     exc_info=None if isinstance(error, AxisError) else error,
                 )
             else:
-                pause_s = 0.0 if moved else PAUSE_S
+                pause_s = 0.0 if progressed else PAUSE_S
             await pause(stop, pause_s)
             pause_s = pause_s or PAUSE_S
 
     async def _note(self, peer: Peer, way: Way, failure: str | None, at: datetime) -> None:
-        """Record the state of one direction; the link works if both do."""
+        """Record the state of one direction of a link, which is up only if both directions are."""
         failures = self._failures.setdefault(peer.system_id, {})
         if failure is None:
             failures.pop(way, None)
@@ -159,10 +159,10 @@ class Links:
             raise AxisError(
                 "peer.token-unreadable", system_id=peer.system_id, path=str(path), reason=str(error)
             ) from error
-        words: Words = {"token": token, "patience_s": self._settings.peer.patience_s}
+        options: Words = {"token": token, "patience_s": self._settings.peer.patience_s}
         if peer.ca_file:
-            words["ca"] = Path(peer.ca_file)
-        return AsyncClient(peer.url, **words)
+            options["ca"] = Path(peer.ca_file)
+        return AsyncClient(peer.url, **options)
 
     def onward(self, peer: Peer) -> Onward:
         """Return the forwarder for another axis."""
@@ -182,12 +182,12 @@ class Links:
 
 
 def _without_state(peer: Peer) -> Peer:
-    """Return a peer without the state of its link, which changes all the time."""
+    """Return a copy of a peer without its frequently changing link state."""
     return replace(peer, answered_at=None, failed_at=None, failure=None)
 
 
 def work(settings: Settings) -> None:
-    """Keep the links in this process until SIGTERM or SIGINT."""
+    """Maintain the links to peer axes in this process until SIGTERM or SIGINT."""
     engine = open_database(settings.database_url)
     try:
         run_until_signal(Links(engine, settings, open_sealer(settings)).run)

@@ -1,4 +1,4 @@
-"""Queries another axis for the progress of forwarded packages, and records it here."""
+"""Poll a peer axis for the progress of forwarded packages, and record it locally."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _ABOUT_US: Final = frozenset({401, 403, 429, 502, 503, 504})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Back:
-    """Queries one other axis."""
+    """A worker that polls one peer axis for the progress of forwarded deliveries."""
 
     engine: sa.Engine
     sealer: Sealer
@@ -36,7 +36,7 @@ class Back:
     clock: Callable[[], datetime]
 
     async def round(self, client: AsyncClient) -> int:
-        """Query the deliveries that are due; return how many have ended there.
+        """Poll the deliveries that are due, and return how many have ended at the peer.
 
         If one package's state cannot be read, it is queried again later; the others continue.
 
@@ -48,7 +48,7 @@ class Back:
         due = await asyncio.to_thread(due_progress, self.engine, self.system_id, now=now)
         for package_id, deliveries in due.items():
             try:
-                there = _states((await client.verdict(package_id)).recipients)
+                peer_states = _states((await client.verdict(package_id)).recipients)
             except ProblemError as error:
                 if error.problem.status in _ABOUT_US:
                     raise
@@ -65,18 +65,21 @@ class Back:
                 await asyncio.to_thread(ask_later, self.engine, deliveries, now=self.clock())
             else:
                 ended += await asyncio.to_thread(
-                    record_progress, self.engine, self.sealer, deliveries, there, now=self.clock()
+                    record_progress, self.engine, self.sealer, deliveries, peer_states, now=self.clock()
                 )
         return ended
 
 
 def _states(recipients: Sequence[Recipient]) -> Mapping[str, tuple[str, str | None]]:
-    """Return address → state there and its cause; after a redirection, of the final recipient."""
+    """Map each address to its delivery state and hold reason at the peer.
+
+    After a redirection, the state of the final recipient is used.
+    """
     successors = {recipient.redirect_of: recipient for recipient in reversed(recipients)}
     states = {}
     for recipient in reversed(recipients):
         final = recipient
-        for _ in recipients:  # ends, even if the answer names a circle
+        for _ in recipients:  # bounded, in case the response contains a cycle
             if final.state != State.REDIRECTED or final.delivery_id not in successors:
                 break
             final = successors[final.delivery_id]

@@ -1,4 +1,4 @@
-"""Classifies another axis's refusals: whether the same bytes can ever pass."""
+"""Classify the refusals of a peer axis as permanent or retryable."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from adapters.client.errors import ProblemError, words
 from axis.errors import AxisError
 from axis.services.peers.forwarding import PeerRefusal
 
-#: The only answer that proves that the other axis no longer has a package. A 404 without an axis's
-#: error code comes from a proxy and proves nothing.
+#: The only response that proves that the peer no longer has a package. A 404 without an axis error
+#: code comes from a proxy and proves nothing.
 UNKNOWN: Final = "package.unknown"
 #: Refusals caused by the bytes themselves, by code or by prefix of codes. All others depend on
 #: something that can be corrected: the directory, the certificate registry, trust, policy, a
@@ -37,25 +37,25 @@ _FINAL: Final = frozenset(
         "type.wrong-payload",
     }
 )
-#: Exceptions from those prefixes: not caused by the bytes.
+#: Codes under those prefixes that are not caused by the bytes.
 _MENDABLE: Final = frozenset({"attachment.missing", "signature.verifiers-disagree"})
 
 
 def is_final(error: Exception) -> bool:
-    """Return whether the other axis itself stated that these bytes can never pass there.
+    """Return whether the peer axis has permanently refused a package's content.
 
-    An answer without an axis's error code, such as a proxy's page, proves nothing.
+    A response without an axis error code, such as a proxy's page, proves nothing.
     """
     return isinstance(error, ProblemError) and is_about_bytes(error.problem.code)
 
 
 def is_about_bytes(code: str) -> bool:
-    """Return whether a refusal with this code always applies to the same bytes."""
+    """Return whether a refusal code is permanent because the package content causes it."""
     return code not in _MENDABLE and (code in _FINAL or code.partition(".")[0] in _FINAL)
 
 
 def refusal_of(error: Exception) -> PeerRefusal:
-    """Return why a package was not forwarded, in the words of the other axis if they are its own.
+    """Convert a forwarding error to a refusal, using the peer's own texts if available.
 
     Only an axis's error code proves that the other axis does not have the package.
     """

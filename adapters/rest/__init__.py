@@ -1,5 +1,5 @@
-"""The native HTTP API: a table of operations defines the routes and the OpenAPI document.
+"""The native REST API, whose table of operations defines routes and the OpenAPI document.
 
-Callers are authenticated before anything is looked up; then one handler function answers the
+Callers are authenticated before anything is looked up. One handler function then handles the
 request.
 """

@@ -1,4 +1,4 @@
-"""Operations about the API itself: the caller's rights and limits, error codes, the description."""
+"""REST operations that return the caller's identity and limits and explain error codes."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""The ASGI application of the native API: authenticates, then routes, then answers.
+"""The ASGI application of the REST API, which authenticates and routes requests.
 
-Errors are raised; the gateway's front answers them with problem details.
+Handlers raise errors, and the gateway's router converts them to problem details.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ DESCRIPTION: Final = "/openapi.json"
 
 
 def make_app(installation: Installation, limits: Limits) -> ASGIApp:
-    """Return the native API."""
+    """Create the ASGI application of the REST API."""
     return RestApp(installation, limits)
 
 
@@ -102,7 +102,7 @@ def all_operations(*, submitting: int = 1, prefix: str = "") -> tuple[Operation,
 
 
 class RestApp:
-    """The native API in one gateway process."""
+    """The ASGI application of the REST API in one gateway process."""
 
     def __init__(self, installation: Installation, limits: Limits) -> None:
         self._installation = installation
@@ -120,7 +120,10 @@ class RestApp:
         )
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer one request; without valid credentials all paths give the same answer."""
+        """Authenticate and route one request.
+
+        Without valid credentials, all non-public paths give the same response.
+        """
         path = scope["path"].removeprefix(scope.get("root_path", ""))
         if _is_public(self._public, path):
             self._limits.demand_rate(f"address {client_address(scope)}")
@@ -130,7 +133,7 @@ class RestApp:
 
 
 class _Path:
-    """The operations of one path, by method."""
+    """An ASGI endpoint that dispatches requests for one path by HTTP method."""
 
     def __init__(
         self, methods: dict[str, Operation], installation: Installation, limits: Limits
@@ -141,19 +144,19 @@ class _Path:
         self._allowed = ", ".join(sorted({*methods, *(["HEAD"] if "GET" in methods else [])}))
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer one request to the path."""
+        """Check the caller's scope and run the operation's handler for one request."""
         method = _method_of(scope)
         operation = self._methods.get("GET" if method == "HEAD" else method)
         if operation is None:
             raise AxisError("http.method", expected=self._allowed, got=method[:20])
         if operation.deprecated is not None:
-            # Read by the front, which also sends the errors.
+            # The gateway's router reads these headers, because it also sends the error responses.
             prefix = self._installation.settings.gateway.prefix
             scope["state"]["fields"] = operation.deprecated.build_headers(prefix)
         caller = scope.get("axis.caller")
         if operation.scope is not None and caller is not None:
             caller.demand(operation.scope)
-        call = Call(
+        request = Call(
             scope=scope,
             receive=receive,
             installation=self._installation,
@@ -161,8 +164,8 @@ class _Path:
             path=scope["path_params"],
             _caller=caller,
         )
-        answer = await operation.handler(call)
-        await answer.send(
+        response = await operation.handler(request)
+        await response.send(
             send,
             patience_s=self._installation.settings.gateway.body_s,
             with_body=method != "HEAD",
@@ -170,7 +173,7 @@ class _Path:
 
 
 def _by_path(table: Iterable[Operation]) -> list[tuple[str, dict[str, Operation]]]:
-    """Return each path with its methods; paths without parameters come first."""
+    """Group operations by path and method, listing paths without parameters first."""
     paths: dict[str, dict[str, Operation]] = defaultdict(dict)
     for operation in table:
         paths[operation.path][operation.method] = operation
@@ -178,7 +181,7 @@ def _by_path(table: Iterable[Operation]) -> list[tuple[str, dict[str, Operation]
 
 
 def _method_of(scope: Scope) -> str:
-    """Return the method; an upload's is in a header where the client cannot send it (tus 1.0)."""
+    """Return the HTTP method, honouring X-HTTP-Method-Override for tus 1.0 uploads."""
     headers: dict[bytes, bytes] = dict(scope["headers"])
     named = headers.get(b"x-http-method-override", b"").decode("latin-1").upper()
     if scope["method"] == "POST" and b"tus-resumable" in headers and named in {"PATCH", "DELETE"}:

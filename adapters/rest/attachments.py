@@ -23,12 +23,12 @@ class AttachmentReports(Shape, frozen=True):
 
 
 async def list_sent(call: Call) -> Answer:
-    """Return the reports about a package that the caller sent."""
+    """Return the attachment reports of a package that the caller sent."""
     return await _list_reports(call, (await own_package(call)).package.id)
 
 
 async def list_received(call: Call) -> Answer:
-    """Return the reports about a delivery to the caller."""
+    """Return the attachment reports of a delivery to the caller."""
     return await _list_reports(call, (await own_delivery(call)).delivery.package_id)
 
 

@@ -1,4 +1,4 @@
-"""Encodes positions in lists and mailboxes as opaque cursors."""
+"""Encode positions in lists and mailboxes as opaque pagination cursors."""
 
 from __future__ import annotations
 
@@ -33,31 +33,31 @@ class _Seen(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 def encode_place(at: datetime, identifier: UUID) -> str:
-    """Return the cursor for the end of a list's page."""
+    """Encode the position of the last item on a page as a pagination cursor."""
     return _encode(_Place(_micros(at), identifier))
 
 
 def decode_place(text: str) -> tuple[datetime, UUID]:
-    """Parse the cursor for the end of a list's page.
+    """Decode a pagination cursor into the timestamp and id of the last item.
 
     Raises:
-        AxisError: ``http.parameter``: it is no cursor of ours.
+        AxisError: ``http.parameter``: the cursor is invalid.
     """
     place = _decode(text, _Place)
     return _moment(place.at), place.id
 
 
 def encode_seen(since: datetime, lanes: Mapping[Lane, tuple[datetime, UUID]]) -> str:
-    """Return the cursor for how far a mailbox was read, and since when."""
+    """Encode a mailbox cursor from the first read time and the position in each lane."""
     places = {lane: _Place(_micros(at), identifier) for lane, (at, identifier) in lanes.items()}
     return _encode(_Seen(_micros(since), places))
 
 
 def decode_seen(text: str) -> tuple[datetime, dict[Lane, tuple[datetime, UUID]]]:
-    """Parse the cursor for how far a mailbox was read, and since when.
+    """Decode a mailbox cursor into the first read time and the position in each lane.
 
     Raises:
-        AxisError: ``http.parameter``: it is no cursor of ours.
+        AxisError: ``http.parameter``: the cursor is invalid.
     """
     seen = _decode(text, _Seen)
     return _moment(seen.since), {

@@ -1,8 +1,9 @@
-"""Deprecated operations: announced in every answer, in the description and in a list.
+"""List the deprecated operations of the REST API and state the deprecation policy.
 
-Policy: an operation is removed no earlier than two years after its first announcement
-(docs/integrate/rest.md, part "How this API changes"). Headers: ``Deprecation`` (RFC 9745),
-``Sunset`` (RFC 8594), ``Link``.
+A deprecation is announced in every response, in the OpenAPI description and in a list. An operation
+is removed no earlier than two years after its first announcement (docs/integrate/rest.md, section
+"How this API changes"). The headers are ``Deprecation`` (RFC 9745), ``Sunset`` (RFC 8594) and
+``Link``.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Operations on separate attachments: upload as a whole, and download with deliveries."""
+"""REST operations to upload a detached attachment in one request and to download it."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ async def show_part(call: Call) -> Answer:
 
 
 async def delivered(call: Call) -> Answer:
-    """Return the list of a delivery's separate attachments."""
+    """List the detached attachments of a delivery."""
     delivery_id = call.identifier("delivery_id")
     listed = await _parts_of(call)
     here = call.url(f"/v1/deliveries/{delivery_id}/parts")
@@ -90,7 +90,7 @@ async def delivered(call: Call) -> Answer:
 
 
 async def take(call: Call) -> Answer:
-    """Return one attachment of a delivery; this does not change the delivery's state."""
+    """Return one detached attachment of a delivery without changing the delivery's state."""
     delivery_id, content_id = call.identifier("delivery_id"), call.word("content_id")
     # As with the body: not available after a recall, refusal or purge.
     await call.installation.find_body(call.caller.system_id, delivery_id)

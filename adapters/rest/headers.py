@@ -1,4 +1,4 @@
-"""Parses the headers of submissions."""
+"""Parse the HTTP headers of package submissions."""
 
 from __future__ import annotations
 
@@ -22,15 +22,15 @@ def verdict_wait_s(call: Call) -> float:
     Raises:
         AxisError: ``http.header``: the header cannot be read.
     """
-    most = call.installation.settings.gateway.wait_s
+    max_wait_s = call.installation.settings.gateway.wait_s
     if call.prefers("respond-async") is not None:
         return 0.0
     wanted = call.prefers("wait")
     if wanted is None:
-        return most
+        return max_wait_s
     if not re.fullmatch(r"[0-9]{1,6}", wanted, re.ASCII):
         raise AxisError("http.header", name="Prefer", reason="wait is a whole number of seconds")
-    return min(float(wanted), most)
+    return min(float(wanted), max_wait_s)
 
 
 def idempotency_key_of(call: Call) -> str | None:
@@ -48,7 +48,7 @@ def idempotency_key_of(call: Call) -> str | None:
 
 
 def relayed_of(call: Call) -> str | None:
-    """Return the ledger entry by which another axis states that it forwards a package.
+    """Return the Axis-Relayed header, which names a forwarding peer's ledger entry.
 
     Raises:
         AxisError: ``http.header``: it is not a log's origin and an entry's id.
@@ -62,10 +62,10 @@ def relayed_of(call: Call) -> str | None:
 
 
 class ContentDigest:
-    """Compares a body with the digest that its sender announced (RFC 9530), if there is one."""
+    """A verifier of a request body against its optional Content-Digest header (RFC 9530)."""
 
     def __init__(self, call: Call) -> None:
-        """Read the header.
+        """Parse the Content-Digest header of a request.
 
         Raises:
             AxisError: ``http.header``: it has no supported digest.
@@ -75,15 +75,17 @@ class ContentDigest:
         self._sha512 = hashlib.sha512() if is_sha512 else None
 
     def feed(self, piece: bytes) -> None:
-        """Add a piece of the body."""
+        """Add a chunk of the request body to the digest."""
         if self._sha512 is not None:
             self._sha512.update(piece)
 
     def check(self, sha256: bytes) -> None:
-        """Compare the digests after the last piece; the body's SHA-256 is computed anyway.
+        """Compare the announced digest with that of the complete body.
+
+        The caller passes the body's SHA-256, which it computes anyway.
 
         Raises:
-            AxisError: ``http.digest-mismatch``: other bytes came than were sent.
+            AxisError: ``http.digest-mismatch``: the received bytes differ from those sent.
         """
         if self._announced is None:
             return
@@ -99,7 +101,7 @@ class ContentDigest:
 
 
 def _announced_digest(call: Call) -> tuple[str, bytes] | None:
-    """Return the first supported digest; other algorithms are ignored."""
+    """Parse the first supported digest in the Content-Digest header."""
     header = call.header("content-digest")
     if header is None:
         return None

@@ -1,4 +1,4 @@
-"""Operations on the directory: list and changes, search, lookup of any code, signed snapshot."""
+"""REST operations to list, search, look up and export the office directory."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from axis.services.offices.signed_list import sign_list
 from axis.trust.access.values import Scope
 
 LINES: Final = "application/jsonl"
-#: Entries built in one turn of a thread, so that others are served in between.
+#: Entries built in one thread pool call, so that other requests are served in between.
 AT_ONCE: Final = 1000
 #: A signed copy is renewed after this time even without changes, because it expires.
 COPY_FOR: Final = timedelta(hours=1)
@@ -82,7 +82,7 @@ async def changes(call: Call) -> Answer:
 
 
 async def lines(call: Call) -> Answer:
-    """Return all offices, one per line, however many there are."""
+    """Stream all offices as JSON Lines."""
     installation, now = call.installation, call.now
     listed = await installation.in_thread(installation.offices.current)
     tag = f"{listed.directory.version}.{listed.directory.period(now)}"
@@ -123,19 +123,19 @@ async def lookup(call: Call) -> Answer:
         office = directory.find(code, at)
         office_id = office.office_id if office else _last_holder(directory, code, at)
         registry = call.installation.types.current()
-        way = _way(listed, code, now)
+        routing = _way(listed, code, now)
         return Lookup(
             at=at,
             office=_entry(listed, office_id, at),
-            now=way,
-            accepts=accepts(registry, directory, way.served.office_id, call) if way.served else [],
+            now=routing,
+            accepts=accepts(registry, directory, routing.served.office_id, call) if routing.served else [],
         )
 
     return as_json(await call.installation.in_thread(read))
 
 
 async def snapshot(call: Call) -> Answer:
-    """Return the list as signed bytes, which can be verified offline."""
+    """Return a signed snapshot of the office directory, which can be verified offline."""
     path, version = await call.installation.in_thread(_copy, call)
     etag = f'"{path.name}"'
     headers = {
@@ -170,7 +170,7 @@ async def _file(call: Call, path: Path) -> AsyncIterator[bytes]:
 
 
 def _copy(call: Call) -> tuple[Path, int]:
-    """Return the present signed copy; it is cached on disk and renewed when old."""
+    """Return the path and version of the signed directory snapshot, renewing it if old."""
     settings, now = call.installation.settings, call.now.replace(microsecond=0)
     listed = call.installation.offices.current()
     version = listed.directory.version
@@ -194,7 +194,7 @@ def _entry(listed: Listed, office_id: str, at: datetime) -> Entry:
 
 
 def _last_holder(directory: Directory, code: str, at: datetime) -> str:
-    """Return the office that last had a code before an instant."""
+    """Return the id of the office that last had a code before a given time."""
     try:
         return directory.resolve(code, at).written_office_id
     except (RecipientUnknownError, RecipientNotYetError) as error:

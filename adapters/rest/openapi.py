@@ -1,4 +1,4 @@
-"""Builds the OpenAPI 3.1 description from the table of operations."""
+"""Build the OpenAPI 3.1 description from the table of operations."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _GROUPS: Final = {
 
 
 def document(operations: Iterable[Operation], prefix: str = "") -> dict[str, Any]:
-    """Return the OpenAPI document for the operations of an axis that is published under a path."""
+    """Build the OpenAPI document for the given operations and public path prefix."""
     table = list(operations)
     shapes = _shapes(table)
     schemas, components = msgspec.json.schema_components(shapes, ref_template=_REFERENCE)
@@ -93,16 +93,16 @@ def _described(operation: Operation, schema_of: Mapping[int, Any]) -> dict[str, 
         }
         | {"default": _problem(schema_of)},
     }
-    words = [operation.description] if operation.description else []
+    sentences = [operation.description] if operation.description else []
     if operation.deprecated is not None:
         described["deprecated"] = True
-        words.append(operation.deprecated.words)
+        sentences.append(operation.deprecated.words)
     if operation.public:
         described["security"] = []
     elif operation.scope is not None:
-        words.append(f"The credential must be for `{operation.scope.value}`.")
-    if words:
-        described["description"] = " ".join(words)
+        sentences.append(f"The credential must be for `{operation.scope.value}`.")
+    if sentences:
+        described["description"] = " ".join(sentences)
     if operation.body is not None:
         described["requestBody"] = _content(operation.body, schema_of) | {"required": True}
     return described

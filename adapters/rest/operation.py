@@ -1,4 +1,4 @@
-"""The definition of an operation: route, required rights and description in one place."""
+"""Define a REST operation's route, required scope and documentation in one place."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from axis.trust.access.values import Scope
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Parameter:
-    """A query parameter or a header."""
+    """The description of a query parameter or header of a REST operation."""
 
     name: str
     meaning: str
@@ -26,7 +26,7 @@ class Parameter:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Content:
-    """The body of a request or an answer."""
+    """The description of a request or response body of a REST operation."""
 
     meaning: str
     shape: Any = None  #: a type with a msgspec schema; None for bytes, text or no body
@@ -37,7 +37,7 @@ class Content:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Operation:
-    """One method of one path."""
+    """A REST operation with its method, path, handler and OpenAPI documentation."""
 
     method: str
     path: str  #: below the API's prefix, with ``{names}``
@@ -57,13 +57,13 @@ class Operation:
 
 
 def integer(name: str, meaning: str, *, least: int = 0, most: int, default: int) -> Parameter:
-    """Return a parameter that is a whole number."""
+    """Describe an integer query parameter with its range and default."""
     schema = {"type": "integer", "minimum": least, "maximum": most, "default": default}
     return Parameter(name=name, meaning=meaning, schema=schema)
 
 
 def flag(name: str, meaning: str) -> Parameter:
-    """Return a parameter that is ``true`` or ``false``."""
+    """Describe a boolean query parameter that defaults to false."""
     return Parameter(name=name, meaning=meaning, schema={"type": "boolean", "default": False})
 
 
@@ -87,7 +87,7 @@ class Deprecation:
     instead: str  #: path of its replacement below the API's prefix, such as ``/packages``
 
     def __post_init__(self) -> None:
-        """Check the policy.
+        """Check that the sunset date is at least two years after the announcement.
 
         Raises:
             ValueError: it would be removed too early.
@@ -96,7 +96,7 @@ class Deprecation:
             raise ValueError(f"gone on {self.sunset}, less than two years after {self.since}")
 
     def build_headers(self, prefix: str) -> dict[str, str]:
-        """Return the headers to add to every answer of an axis that is published under a path."""
+        """Build the Deprecation, Sunset and Link headers for the operation's responses."""
         links = (
             f'<{prefix}/v1{LIST_PATH}>; rel="deprecation"; type="application/json"',
             f'<{prefix}/v1{self.instead}>; rel="successor-version"',
@@ -109,7 +109,7 @@ class Deprecation:
 
     @property
     def words(self) -> str:
-        """The text for the description."""
+        """The deprecation notice for the OpenAPI description."""
         return f"Deprecated since {self.since}; gone from {self.sunset}. Use {self.instead}."
 
 

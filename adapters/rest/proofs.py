@@ -1,4 +1,4 @@
-"""Operations on the ledger: receipts, histories of packages and deliveries, checkpoints, proofs."""
+"""REST operations for ledger receipts, package histories, checkpoints and proofs."""
 
 from __future__ import annotations
 
@@ -128,7 +128,7 @@ async def key(call: Call) -> Answer:
 
 
 async def consistency(call: Call) -> Answer:
-    """Prove that the log of one size begins with the log of a smaller size."""
+    """Return a consistency proof between two sizes of the ledger log."""
     old = call.integer("old", 0, most=2**53)
     new = call.integer("new", 0, most=2**53)
     log = call.integer("log", 0, most=9999) if call.text("log") is not None else None

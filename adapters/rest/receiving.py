@@ -1,4 +1,4 @@
-"""Operations on the mailbox: list deliveries, fetch their bytes, confirm or refuse them."""
+"""REST operations to list, fetch, confirm and refuse the deliveries in a mailbox."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ from axis.services.deliveries import BodyMissingError
 from axis.services.deliveries.mailbox import show_delivery, waiting_after
 from axis.trust.access.values import Scope
 
-#: The most deliveries confirmed by one request.
+#: Maximum number of deliveries confirmed by one request.
 CONFIRMED_AT_ONCE: Final = 500
 WHY_MOST: Final = 500
 
@@ -47,7 +47,7 @@ Places = Mapping[Lane, tuple[datetime, UUID]]
 
 
 async def mailbox(call: Call) -> Answer:
-    """Return waiting deliveries; if there are none, wait until one arrives."""
+    """List the caller's pending deliveries, long-polling if there are none."""
     installation = call.installation
     gateway = installation.settings.gateway
     limit = call.integer("limit", 100, least=1, most=500)
@@ -106,16 +106,16 @@ async def body(call: Call) -> Answer:
         return Answer(status=304, headers=headers | {"etag": etag_of(known.digest)})
     # 2. Compare the bytes with their digest, before recording that they were fetched.
     try:
-        answer = await as_body(
+        response = await as_body(
             call, known.digest, known.size_bytes, media_type=EDXML, headers=headers
         )
     except BodyMissingError:
-        await call.installation.find_body(system_id, delivery_id)  # tells whether they were purged
+        await call.installation.find_body(system_id, delivery_id)  # raises if they were purged
         raise
-    # 3. Record the fetch. If the answer is lost after this, the system fetches again.
-    if call.scope["method"] != "HEAD" and answer.status in (200, 206):
+    # 3. Record the fetch. If the response is lost after this, the system fetches again.
+    if call.scope["method"] != "HEAD" and response.status in (200, 206):
         await call.installation.take_step(system_id, delivery_id, Step.FETCH)
-    return answer
+    return response
 
 
 async def confirm(call: Call) -> Answer:
@@ -124,7 +124,7 @@ async def confirm(call: Call) -> Answer:
 
 
 async def confirm_many(call: Call) -> Answer:
-    """Record that a system has stored deliveries; each result has its own error, if any."""
+    """Confirm several deliveries, and return a separate result or error for each."""
     request = await call.json(Confirming)
     if not 1 <= len(request.delivery_ids) <= CONFIRMED_AT_ONCE:
         raise AxisError(
@@ -149,7 +149,9 @@ async def refuse(call: Call) -> Answer:
 
 
 async def own_delivery(call: Call) -> DeliveryWithBody:
-    """Return the delivery in the path, in any state, if it belongs to the caller.
+    """Load the delivery named in the request path, which must belong to the caller.
+
+    The delivery may be in any state.
 
     Raises:
         DeliveryUnknownError: there is none, or it belongs to another system.
@@ -182,7 +184,7 @@ async def _confirm(call: Call, delivery_id: UUID) -> Stepped:
 
 
 def _check(call: Call) -> Item | None:
-    """Return the connection check that the caller should answer now; None: there is none."""
+    """Return the caller's pending connection check as a mailbox item, or None."""
     system_id = call.caller.system_id
     sent_at = call.installation.connection_checks.offer(system_id, call.now)
     if sent_at is None:
@@ -211,9 +213,10 @@ def _check(call: Call) -> Item | None:
 
 
 def _begin(call: Call, again: timedelta) -> tuple[datetime, dict[Lane, tuple[datetime, UUID]]]:
-    """Return since when and how far the mailbox was read; an old cursor starts again.
+    """Return the start time and lane positions from the mailbox cursor, unless it expired.
 
-    Starting again offers unconfirmed deliveries again, and those that were recorded late.
+    An expired cursor restarts the listing. That offers unconfirmed deliveries again, as well as
+    deliveries that were recorded late.
     """
     cursor = call.text("cursor", most=1000)
     if cursor is not None:
@@ -240,7 +243,7 @@ async def _list(
 
 
 async def _arrival_or_end(call: Call, timeout_s: float) -> bool:
-    """Wait for a new delivery; return False after the time-out or if the caller has gone."""
+    """Wait for a new delivery, and return False on timeout or if the caller disconnects."""
     arrival = asyncio.ensure_future(
         call.installation.arrivals.wait(call.caller.system_id, timeout_s=timeout_s)
     )

@@ -1,4 +1,4 @@
-"""One request to an operation: the caller, validated parameters, and the body in pieces."""
+"""The REST request object, with the caller, validated parameters and streamed body."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ T = TypeVar("T")
 
 @dataclass(slots=True)
 class Call:
-    """An authenticated request; there is no caller on public paths."""
+    """A request to the REST API, with an authenticated caller unless the path is public."""
 
     scope: Scope
     receive: Receive
@@ -47,17 +47,17 @@ class Call:
 
     @property
     def caller(self) -> Caller:
-        """The caller; only for operations that are not public."""
+        """The authenticated caller, which is not available in public operations."""
         assert self._caller is not None  # noqa: S101  operations that are not public always have a caller
         return self._caller
 
     @property
     def lang(self) -> Lang:
-        """The language for texts."""
+        """The response language chosen by the Accept-Language header."""
         return language_of(self.header("accept-language"))
 
     def header(self, name: str) -> str | None:
-        """Return a header's value; several values are joined with commas."""
+        """Return a header's value, joining repeated headers with commas."""
         key = name.encode()
         values = [value for found, value in self.scope["headers"] if found == key]
         return b", ".join(values).decode("latin-1") if values else None
@@ -69,7 +69,7 @@ class Call:
     # --- parameters ---
 
     def text(self, name: str, default: str | None = None, *, most: int = 255) -> str | None:
-        """Return a query parameter.
+        """Return a string query parameter, or the default if it is absent.
 
         Raises:
             AxisError: ``http.parameter``: it is too long or has control characters.
@@ -85,7 +85,7 @@ class Call:
         return default if value is None else _plain(name, value, most)
 
     def integer(self, name: str, default: int, *, least: int = 0, most: int) -> int:
-        """Return a query parameter that is a whole number.
+        """Return an integer query parameter, checked against its allowed range.
 
         Raises:
             AxisError: ``http.parameter``: it is not a whole number, or out of range.
@@ -100,7 +100,7 @@ class Call:
         return int(text)
 
     def flag(self, name: str) -> bool:
-        """Return a query parameter that is ``true`` or ``false``.
+        """Return a boolean query parameter, which defaults to false.
 
         Raises:
             AxisError: ``http.parameter``: it is neither ``true`` nor ``false``.
@@ -111,7 +111,7 @@ class Call:
         return text == "true"
 
     def instant(self, name: str) -> datetime | None:
-        """Return a query parameter that is a day (its midnight in Vietnam) or an instant.
+        """Parse a query parameter as a timestamp, or as a date meaning midnight in Vietnam.
 
         Raises:
             AxisError: ``http.parameter``: it is neither.
@@ -127,7 +127,7 @@ class Call:
             ) from error
 
     def identifier(self, name: str) -> UUID:
-        """Return an id from the path.
+        """Parse a path parameter as a UUID.
 
         Raises:
             AxisError: ``http.parameter``: it is invalid.
@@ -138,7 +138,7 @@ class Call:
         return UUID(text)
 
     def digest(self, name: str) -> bytes:
-        """Return a SHA-256 from the path.
+        """Parse a path parameter as a hex SHA-256 digest.
 
         Raises:
             AxisError: ``http.parameter``: it is invalid.
@@ -146,7 +146,7 @@ class Call:
         return digest_of(name, self.path[name])
 
     def word(self, name: str, *, most: int = 255) -> str:
-        """Return a text from the path.
+        """Return a string path parameter, checked for length and control characters.
 
         Raises:
             AxisError: ``http.parameter``: it is too long or has control characters.
@@ -163,7 +163,7 @@ class Call:
 
     @property
     def now(self) -> datetime:
-        """The present time."""
+        """The current time."""
         return self.installation.now()
 
     # --- the body ---
@@ -188,10 +188,10 @@ class Call:
             )
 
     async def pieces(self, *, limit: int, must_end: bool = True) -> AsyncIterator[bytes]:
-        """Yield the body in pieces of up to 256 KiB; only one piece is in memory.
+        """Yield the request body in chunks of about 256 KiB, using constant memory.
 
         Args:
-            limit: the most bytes allowed.
+            limit: the maximum body size in bytes.
             must_end: raise an error if the body is cut off; otherwise end with what arrived.
 
         Raises:
@@ -208,7 +208,7 @@ class Call:
             yield piece
 
     def submitted(self, *, limit: int, must_end: bool = True) -> AsyncIterator[bytes]:
-        """Yield a body that counts in the system's daily quota; see :meth:`pieces`.
+        """Yield the request body in chunks, counting it against the system's daily quota.
 
         Raises:
             AxisError: ``http.quota``: the quota of bytes is used up.
@@ -217,7 +217,7 @@ class Call:
         return self.limits.charged(self.caller.system_id, pieces)
 
     async def body(self, *, limit: int) -> bytes:
-        """Return a small body as one value.
+        """Read a small request body into memory.
 
         Raises:
             AxisError: see :meth:`pieces`.
@@ -225,7 +225,7 @@ class Call:
         return b"".join([piece async for piece in self.pieces(limit=limit)])
 
     async def json(self, kind: type[T]) -> T:
-        """Return the JSON body as a value of a type.
+        """Decode the JSON request body as the given type.
 
         Raises:
             AxisError: it is not JSON of that type.
@@ -240,7 +240,9 @@ class Call:
             ) from error
 
     def prefers(self, name: str) -> str | None:
-        """Return the value of a preference (RFC 7240); ``""`` if it has no value.
+        """Return a preference from the Prefer header (RFC 7240), or None if it is absent.
+
+        A preference without a value is returned as ``""``.
 
         Raises:
             AxisError: ``http.header``: the header Prefer is too long.

@@ -1,4 +1,7 @@
-"""Answers as JSON, text or exact bytes, with ETag, Range and digests (RFC 9110, RFC 9530)."""
+"""Build JSON, text and binary responses, with ETag, Range and digest support.
+
+See RFC 9110 and RFC 9530.
+"""
 
 from __future__ import annotations
 
@@ -24,15 +27,15 @@ SMALL: Final = 256 * 1024
 
 @dataclass(slots=True, kw_only=True)
 class Answer:
-    """An answer whose body is bytes, or pieces of known or unknown total length."""
+    """An HTTP response whose body is bytes or a stream of chunks."""
 
     status: int = 200
     body: bytes | AsyncIterator[bytes] = b""
     headers: dict[str, str] = field(default_factory=dict)
-    length: int | None = None  #: total length of the pieces; None: chunked encoding
+    length: int | None = None  #: total length of the stream; None for chunked encoding
 
     async def send(self, send: Send, *, patience_s: float, with_body: bool = True) -> None:
-        """Send the answer to the server.
+        """Send the response through the ASGI ``send`` function.
 
         Raises:
             AxisError: ``http.too-slow``: the caller reads too slowly; the connection must be
@@ -59,7 +62,7 @@ class Answer:
 
 
 def as_json(value: object, status: int = 200, headers: Mapping[str, str] | None = None) -> Answer:
-    """Return a value as a JSON answer."""
+    """Build a JSON response from a value."""
     return Answer(
         status=status,
         body=_encoder.encode(value),
@@ -68,12 +71,12 @@ def as_json(value: object, status: int = 200, headers: Mapping[str, str] | None 
 
 
 def as_text(text: str) -> Answer:
-    """Return plain text as an answer."""
+    """Build a plain text response."""
     return Answer(body=text.encode(), headers={"content-type": "text/plain; charset=utf-8"})
 
 
 def is_known(call: Call, etag: str) -> bool:
-    """Return whether the caller already has this answer (If-None-Match)."""
+    """Return whether the request's If-None-Match header matches an ETag."""
     known = call.header("if-none-match")
     if known is None:
         return False
@@ -82,9 +85,10 @@ def is_known(call: Call, etag: str) -> bool:
 
 
 def span_of(call: Call, etag: str, size: int) -> tuple[int, int] | bool | None:
-    """Return the requested range as ``(first, end)``; None: whole body; False: not satisfiable.
+    """Parse the Range header of a request into ``(first, end)`` byte offsets.
 
-    Several ranges, and malformed ones, are answered with the whole body, as RFC 9110 allows.
+    The result is None for the whole body, and False if the range is not satisfiable. Multiple or
+    malformed ranges select the whole body, as RFC 9110 allows.
     """
     header = call.header("range")
     if header is None or (call.header("if-range") or etag) != etag:
@@ -110,7 +114,7 @@ async def as_body(
     media_type: str,
     headers: Mapping[str, str] | None = None,
 ) -> Answer:
-    """Return stored bytes, or the requested range of them, using constant memory.
+    """Build a streaming response for a stored body or the requested range of it.
 
     The bytes are first read through and compared with their digest, so that damaged ones are not
     sent.

@@ -1,4 +1,4 @@
-"""The JSON types of the API. Their names are public: fields may be added but never changed."""
+"""The public JSON types of the REST API, whose fields may be added to but never changed."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ RECIPIENTS_SHOWN: Final = 100
 
 
 class Shape(msgspec.Struct, frozen=True, kw_only=True):
-    """An object of the API."""
+    """The base class of the JSON objects in the REST API."""
 
 
 class Recipient(Shape, frozen=True):
@@ -208,7 +208,7 @@ def package_of(
     everyone: bool,
     reasons: Mapping[UUID, str],
 ) -> Package:
-    """Return a judged package in the API's form."""
+    """Convert a validated package and its deliveries to the REST API's package type."""
     shown = deliveries if everyone or len(deliveries) <= RECIPIENTS_SHOWN else ()
     return Package(
         package_id=record.id,
@@ -234,7 +234,7 @@ def package_of(
 
 
 def recipient_of(delivery: values.Delivery, why: str | None = None) -> Recipient:
-    """Return an addressee in the sender's view, which does not name the receiving system."""
+    """Convert a delivery to the sender's view of it, which omits the receiving system."""
     return Recipient(
         delivery_id=delivery.id,
         address=delivery.address,
@@ -251,7 +251,7 @@ def recipient_of(delivery: values.Delivery, why: str | None = None) -> Recipient
 
 
 def item_of(waiting: values.ListedDelivery, office: str) -> Item:
-    """Return a waiting delivery in the API's form; ``office`` is the receiving office's code."""
+    """Convert a pending delivery to a mailbox item for the given receiving office code."""
     delivery, business = waiting.delivery, waiting.business_type
     return Item(
         delivery_id=delivery.id,
@@ -276,7 +276,7 @@ def item_of(waiting: values.ListedDelivery, office: str) -> Item:
 
 
 def delivery_of(delivery: values.Delivery, digest: bytes, size_bytes: int) -> Delivery:
-    """Return a delivery in the receiver's view."""
+    """Convert a delivery to the receiver's view of it in the REST API."""
     return Delivery(
         delivery_id=delivery.id,
         package_id=delivery.package_id,
@@ -293,18 +293,18 @@ def delivery_of(delivery: values.Delivery, digest: bytes, size_bytes: int) -> De
 
 
 def steps_of(page: ReceiptPage) -> Steps:
-    """Return receipts in the API's form."""
+    """Convert a page of receipts to the REST API's list of ledger steps."""
     return Steps(count=page.count, items=[_step(receipt) for receipt in page.receipts])
 
 
-def _step(made: Receipt) -> Step:
-    leaf = parse_leaf(made.entry.leaf)
+def _step(receipt: Receipt) -> Step:
+    leaf = parse_leaf(receipt.entry.leaf)
     return Step(
-        entry_id=made.entry.entry_id,
+        entry_id=receipt.entry.entry_id,
         event=leaf.event,
         time=leaf.time,
-        log=made.entry.log,
-        index=made.entry.leaf_index,
-        delivery_id=made.entry.delivery_id,
-        receipt=str(made.proof) if made.proof is not None else None,
+        log=receipt.entry.log,
+        index=receipt.entry.leaf_index,
+        delivery_id=receipt.entry.delivery_id,
+        receipt=str(receipt.proof) if receipt.proof is not None else None,
     )

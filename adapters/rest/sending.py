@@ -1,4 +1,4 @@
-"""Operations of senders: submit packages and follow them."""
+"""REST operations to submit packages and track their state."""
 
 from __future__ import annotations
 
@@ -37,35 +37,35 @@ log = logging.getLogger(__name__)
 
 DOOR: Final = "rest"
 
-#: How long an answer waits for the receipts that its caller prefers in it, at most.
+#: Maximum time (s) that a response waits for the receipts that the caller requested.
 RECEIPTS_S: Final = 5.0
 
 
 class Submissions:
-    """Limits how many packages are read at once in one process."""
+    """The REST handler for submissions, which limits concurrent uploads in one process."""
 
     def __init__(self, most: int) -> None:
         self._turns = asyncio.Semaphore(most)
 
     async def submit(self, call: Call) -> Answer:
-        """Accept a package, and answer with its verdict if it is ready in time."""
+        """Submit a package, and respond with its verdict if that is ready in time."""
         installation, caller = call.installation, call.caller
         call.demand_media(XML, EDXML, BYTES, "text/xml")
-        most = installation.settings.limits.package_bytes
-        if call.length is not None and call.length > most:
-            raise AxisError("http.body-too-large", limit=most)
+        max_bytes = installation.settings.limits.package_bytes
+        if call.length is not None and call.length > max_bytes:
+            raise AxisError("http.body-too-large", limit=max_bytes)
         wait_s = verdict_wait_s(call)
         content_digest = ContentDigest(call)
         key = idempotency_key_of(call)
         relayed = relayed_of(call)
-        # 1. Check for capacity first, so that a sender told to retry has not sent the body in vain.
+        # 1. Check capacity first, so that a sender who must retry does not upload the body in vain.
         if self._turns.locked():
             raise AxisError("http.too-many", retry_after_s=1)
         await installation.check_capacity()
         call.limits.demand_quota(caller.system_id, call.length or 0)
 
         async def pieces() -> AsyncIterator[bytes]:
-            async for piece in call.submitted(limit=most):
+            async for piece in call.submitted(limit=max_bytes):
                 content_digest.feed(piece)
                 yield piece
 
@@ -135,12 +135,12 @@ async def sent(call: Call) -> Answer:
     )
     items = [_package(call, verdict, everyone=False) for verdict in found[:limit]]
     last = found[limit - 1].package if len(found) > limit else None
-    goes_on = encode_place(last.decided_at, last.id) if last else None
-    return as_json(PackageList(items=items, cursor=goes_on))
+    next_cursor = encode_place(last.decided_at, last.id) if last else None
+    return as_json(PackageList(items=items, cursor=next_cursor))
 
 
 async def body(call: Call) -> Answer:
-    """Return to a sender the bytes that it sent."""
+    """Return the exact bytes of a package to the system that sent it."""
     verdict = await own_package(call)
     package = verdict.package
     if is_known(call, etag_of(package.digest)):
@@ -150,7 +150,7 @@ async def body(call: Call) -> Answer:
 
 
 async def own_package(call: Call) -> Verdict:
-    """Return the verdict on the package in the path, if the caller's system sent it.
+    """Load the verdict on the package in the request path, which the caller must have sent.
 
     Raises:
         AxisError: ``package.unknown``: there is none, or another system sent it.
@@ -163,12 +163,12 @@ async def own_package(call: Call) -> Verdict:
 
 
 def fault_of(refusal: Refusal, lang: Lang) -> Fault:
-    """Return a refusal in the API's form."""
+    """Convert a refusal to the REST API's error type in the given language."""
     return msgspec.convert(describe(refusal, lang), ready(Fault))
 
 
 def _awaited(call: Call, package_id: UUID) -> AwaitedVerdict:
-    """Return a package without a verdict.
+    """Look up a package that the caller submitted and that has no verdict yet.
 
     Raises:
         AxisError: ``package.unknown``: the caller did not submit the package.
@@ -205,7 +205,7 @@ def _still_waiting(
 async def _receipts(
     call: Call, verdict: Verdict, since: object, *, timeout_s: float
 ) -> Steps | None:
-    """Return the receipts of an accepted package; None if they cannot be read now."""
+    """Return the receipts of an accepted package, or None if they cannot be read now."""
     request = ReceiptsRequest(package_id=verdict.package.id, system_id=call.caller.system_id)
     try:
         page = await call.installation.receipts_signed(request, since, timeout_s=timeout_s)

@@ -1,4 +1,4 @@
-"""The table of the senders' operations."""
+"""The route and OpenAPI definitions of the REST operations for sending packages."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _EXAMPLE: Final = {
 
 
 def operations(submitting: Submissions) -> tuple[Operation, ...]:
-    """Return the operations of senders."""
+    """Build the definitions of the REST operations for sending packages."""
     return (
         Operation(
             method="POST",

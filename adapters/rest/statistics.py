@@ -1,4 +1,4 @@
-"""The statistics operation for operations centres: counts by office, level, type and hour."""
+"""The REST operation that returns traffic statistics by office, level, type and hour."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Statistics(Shape, frozen=True):
 
 
 async def statistics(call: Call) -> Answer:
-    """Return the counts as JSON or CSV."""
+    """Return the traffic statistics for a time range as JSON or CSV."""
     now = call.now
     until = call.instant("until") or now
     since = call.instant("since") or add_clamped(until, timedelta(0)) - timedelta(hours=1)
@@ -57,7 +57,7 @@ async def statistics(call: Call) -> Answer:
         raise AxisError("http.parameter", name="format", reason="csv")
     rows = await call.installation.in_thread(read)
     headers = {"content-type": "text/csv; charset=utf-8", "cache-control": "no-store"}
-    if form:  # a person's file; programs ask by Accept, and do not expect a byte order mark
+    if form:  # a download for Excel; programs use Accept and expect no byte order mark
         name = f"statistics-{since:%Y%m%dT%H}-{until:%Y%m%dT%H}.csv"
         headers["content-disposition"] = f'attachment; filename="{name}"'
         return Answer(body=BYTE_ORDER_MARK.encode() + as_csv(rows), headers=headers)

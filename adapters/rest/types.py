@@ -1,4 +1,4 @@
-"""Operations on message types: the accepted types, their schemas, and which a system accepts."""
+"""REST operations to list message types, fetch their schemas and declare support."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ async def carried(call: Call) -> Answer:
 
 
 async def schema(call: Call) -> Answer:
-    """Return the schema of a version, exactly as it was added."""
+    """Return the XML schema of a message type version, exactly as it was added."""
     name, version = call.word("type", most=16), call.word("version", most=16)
     registry = await call.installation.in_thread(call.installation.types.current)
     found = registry.type_of(name, version)
@@ -69,12 +69,12 @@ async def schema(call: Call) -> Answer:
 
 
 async def take(call: Call) -> Answer:
-    """Record that the system accepts a version."""
+    """Record that the calling system accepts a version of a message type."""
     return await _declare(call, takes=True)
 
 
 async def decline(call: Call) -> Answer:
-    """Record that the system no longer accepts a version."""
+    """Record that the calling system no longer accepts a version of a message type."""
     return await _declare(call, takes=False)
 
 
@@ -101,7 +101,7 @@ async def _declare(call: Call, *, takes: bool) -> Answer:
 
 
 def accepts(registry: TypeRegistry, directory: Directory, office_id: str, call: Call) -> list[str]:
-    """Return the types that an office accepts now."""
+    """Return the message types that an office currently accepts."""
     system = directory.system_of(office_id, call.now)
     return registry.accepts(office_id, system.system_id if system else None)
 

@@ -39,7 +39,7 @@ class Part(Shape, frozen=True):
 
 
 async def options(call: Call) -> Answer:
-    """Return the supported protocol version and extensions."""
+    """Return the supported tus protocol version and extensions."""
     return Answer(
         status=204,
         headers=_TUS_HEADERS
@@ -52,7 +52,7 @@ async def options(call: Call) -> Answer:
 
 
 async def create(call: Call) -> Answer:
-    """Start an upload."""
+    """Create a resumable upload."""
     _demand_tus(call)
     length = _announced_length(call)
     if length is None and call.header("upload-defer-length") != "1":
@@ -91,17 +91,17 @@ async def show(call: Call) -> Answer:
 
 
 async def append(call: Call) -> Answer:
-    """Add bytes to an upload; the last ones complete it as an attachment."""
+    """Append bytes to an upload, and complete it when the last byte has arrived."""
     _demand_tus(call)
     call.demand_media(OFFSETS)
     installation, upload_id = call.installation, call.identifier("upload_id")
     offset = _number("Upload-Offset", call.header("upload-offset") or "")
-    most = installation.settings.parts.part_bytes
-    if call.length is not None and offset + call.length > most:
-        raise AxisError("http.body-too-large", limit=most)
+    max_bytes = installation.settings.parts.part_bytes
+    if call.length is not None and offset + call.length > max_bytes:
+        raise AxisError("http.body-too-large", limit=max_bytes)
     with installation.appends.running(upload_id):
         upload = await append_upload(
-            call.submitted(limit=most, must_end=False),
+            call.submitted(limit=max_bytes, must_end=False),
             engine=installation.engine,
             bodies=installation.bodies,
             system_id=call.caller.system_id,
@@ -115,14 +115,14 @@ async def append(call: Call) -> Answer:
 
 
 async def complete(call: Call) -> Answer:
-    """Complete an upload as an attachment; repeating the request gives the same answer."""
+    """Complete an upload and store it as an attachment, idempotently."""
     expected = call.text("sha256")
     digest = digest_of("sha256", expected) if expected is not None else None
     return stored_part(await _complete(call, call.identifier("upload_id"), digest), 200)
 
 
 async def cancel(call: Call) -> Answer:
-    """Delete an upload."""
+    """Cancel and delete a resumable upload."""
     _demand_tus(call)
     await call.installation.in_thread(
         cancel_upload,
@@ -148,7 +148,7 @@ async def _complete(call: Call, upload_id: UUID, expected: bytes | None) -> Stor
 
 
 def stored_part(stored: StoredPart, status: int) -> Answer:
-    """Return an answer for an attachment that is stored durably."""
+    """Build the response for an attachment that has been stored durably."""
     part = Part(sha256=stored.digest.hex(), size_bytes=stored.size_bytes)
     return as_json(part, status, {"repr-digest": digest_field(stored.digest)})
 
@@ -160,9 +160,9 @@ def _demand_tus(call: Call) -> None:
 
 
 async def _state(call: Call, upload: Upload) -> dict[str, str]:
-    """Return the headers with an upload's state; one that has all its bytes is completed.
+    """Return the tus headers for an upload, completing it first if it has all its bytes.
 
-    A tus client stops at this point and sends nothing more, even if the last answer was lost.
+    A tus client stops at this point and sends nothing more, even if the last response was lost.
     """
     headers = _TUS_HEADERS | {"upload-offset": str(upload.offset)}
     if upload.size_bytes is None:
@@ -185,12 +185,12 @@ def _number(name: str, text: str) -> int:
 
 
 def also_of(call: Call) -> list[str]:
-    """Return the other digests by which an envelope may name the attachment."""
+    """Return the extra digest algorithms by which an envelope may refer to an attachment."""
     return [name for name in (call.text("also") or "").split(",") if name in _ALSO]
 
 
 def _announced_digest(call: Call) -> bytes | None:
-    """Parse ``sha256`` in Upload-Metadata: hex digits, in Base64 as tus demands."""
+    """Parse the Base64-encoded hex ``sha256`` value in the Upload-Metadata header."""
     for item in (call.header("upload-metadata") or "").split(","):
         name, _, value = item.strip().partition(" ")
         if name == "sha256":

@@ -1,1 +1,1 @@
-"""The VXP API for present eOffice systems, compatible with its Java and .NET clients."""
+"""The VXP API for existing eOffice systems, compatible with their Java and .NET clients."""

@@ -1,4 +1,4 @@
-"""The ASGI application of the VXP API: verifies the signature, then runs the operation."""
+"""The ASGI application of the VXP API, which authenticates and dispatches requests."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ Operation = Callable[[Request], Awaitable[Answer]]
 _EITHER: Final = frozenset({"GET", "POST"})
 _POST: Final = frozenset({"POST"})
 
-#: The most bytes read of a body that the operation does not need.
+#: Maximum number of bytes read from a body that the operation does not need.
 _IGNORED_MOST: Final = 64 * 1024
 
 
 class VxpApp:
-    """The VXP API in one process, for an axis or an office agent."""
+    """The ASGI application of the VXP API, for an axis or an office agent."""
 
     def __init__(self, backend: Backend) -> None:
         self._backend = backend
@@ -56,7 +56,7 @@ class VxpApp:
         }
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer one request."""
+        """Handle one VXP request, converting any error to a VXP error response."""
         name = scope["path"].rpartition("/")[2]
         if name != "downloadEdoc":  # the other operations do not support ranges
             scope = {
@@ -64,15 +64,15 @@ class VxpApp:
                 "headers": [header for header in scope["headers"] if header[0] != b"range"],
             }
         try:
-            answer = await self._answer(scope, receive, name)
+            response = await self._answer(scope, receive, name)
         except AxisError as error:
-            answer = self._refusal(name, error)
+            response = self._refusal(name, error)
         except Exception as error:
             # The boundary: the log gets the traceback, the client an error number that it knows.
             log.exception("a request failed", extra={"operation": name[:32]})
-            answer = self._refusal(name, error)
+            response = self._refusal(name, error)
         patience = self._backend.bounds.body_s
-        await answer.send(send, patience_s=patience, with_body=scope["method"] != "HEAD")
+        await response.send(send, patience_s=patience, with_body=scope["method"] != "HEAD")
 
     async def _answer(self, scope: Scope, receive: Receive, name: str) -> Answer:
         request = Request(scope, receive, self._backend, await self._backend.identify(scope))
@@ -93,14 +93,14 @@ class VxpApp:
         if refusal.fault is Fault.AXIS:
             log.error("refused", extra={"code": refusal.code, "operation": name[:32]})
         for_client = client_error(refusal)
-        answer = refused(for_client, DocId="") if name == "sendEdoc" else refused(for_client)
+        response = refused(for_client, DocId="") if name == "sendEdoc" else refused(for_client)
         if name == "downloadEdoc" or refusal.code in ("http.not-found", "http.method"):
-            # Unless the status is an error, the client writes the answer into the file.
+            # Unless the status is an error, the client writes the response into the file.
             more = {key: value for key, value in headers_of(refusal) if key != "content-type"}
-            answer.status, answer.headers = status_of(refusal), answer.headers | more
-        return answer
+            response.status, response.headers = status_of(refusal), response.headers | more
+        return response
 
 
 def make_app(installation: Installation, limits: Limits) -> ASGIApp:
-    """Return the VXP API of an axis."""
+    """Create the ASGI application of the VXP API for an axis installation."""
     return VxpApp(AxisBackend(installation, limits))

@@ -1,4 +1,4 @@
-"""Implements the VXP operations' data source on an installation of the axis."""
+"""Implement the VXP backend on the database and services of an axis installation."""
 
 from __future__ import annotations
 
@@ -65,7 +65,10 @@ UNDER_WAY: Final = "Đã tiếp nhận, đang kiểm tra"
 
 
 class AxisBackend:
-    """The :class:`adapters.vxp.backend.Backend` of an axis, in one gateway process."""
+    """The VXP backend that works on an axis installation, in one gateway process.
+
+    It implements :class:`adapters.vxp.backend.Backend`.
+    """
 
     def __init__(self, installation: Installation, limits: Limits) -> None:
         self._installation = installation
@@ -81,15 +84,15 @@ class AxisBackend:
         )
 
     def now(self) -> datetime:
-        """Return the present time."""
+        """Return the current time."""
         return self._installation.now()
 
     async def in_thread(self, function: Callable[P, R], *args: P.args, **kwargs: P.kwargs) -> R:
-        """Run a function that waits for the database or the disk."""
+        """Run a blocking database or disk function in the thread pool."""
         return await self._installation.in_thread(function, *args, **kwargs)
 
     async def identify(self, scope: Scope) -> Signed:
-        """Verify the system's shared secret, and return what it signed."""
+        """Authenticate a request by the system's shared secret, and return the signed values."""
         callers, now = self._installation.callers, self.now()
         if not callers.is_fresh:
             await self.in_thread(callers.refresh)
@@ -98,8 +101,8 @@ class AxisBackend:
         def secrets_of(system_id: str) -> Sequence[tuple[str, bytes]]:
             nonlocal claimed
             claimed = system_id
-            # People choose secrets. Who guesses at one learns nothing more, not even a right one;
-            # other systems behind the same address go on.
+            # Users choose these secrets, so guessing is throttled. A throttled caller is refused
+            # even with the right secret. Other systems behind the same address are not affected.
             self._limits.refuse_guessing(address, system_id)
             return callers.secrets_of(system_id, now)
 
@@ -142,15 +145,15 @@ class AxisBackend:
         return SubmissionResult(package_id=package_id, refused=client_error(refusal, also))
 
     async def packages_between(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return a system's packages with an id in a range."""
+        """Return the ids of a system's packages that lie in an id range."""
         return await self.in_thread(packages_between, self._engine, system_id, first, last)
 
     async def sent(self, system_id: str, package_ids: Sequence[UUID]) -> Sequence[SentPackage]:
         """Return packages with the state of each recipient."""
 
         def read() -> list[SentPackage]:
-            # A package may get its verdict between the two queries, so that one comes last.
-            unjudged = {
+            # A package may get its verdict between the two queries, so read the verdicts last.
+            pending = {
                 package.notice.package_id: package
                 for package in list_unjudged(self._engine, system_id)
             }
@@ -158,7 +161,7 @@ class AxisBackend:
             return [
                 self._describe_judged(verdicts[package_id])
                 if package_id in verdicts
-                else _unjudged_as_sent(unjudged[package_id])
+                else _unjudged_as_sent(pending[package_id])
                 for package_id in package_ids
             ]
 
@@ -167,14 +170,14 @@ class AxisBackend:
     async def sent_since(
         self, system_id: str, since: datetime
     ) -> AsyncIterator[Sequence[SentPackage]]:
-        """Yield pages of sent packages: first those without a verdict, then newest first."""
-        unjudged = await self.in_thread(list_unjudged, self._engine, system_id)
-        if waits := [
+        """Yield pages of sent packages, pending packages first and then newest first."""
+        pending = await self.in_thread(list_unjudged, self._engine, system_id)
+        if pending_page := [
             _unjudged_as_sent(package)
-            for package in reversed(unjudged)
+            for package in reversed(pending)
             if package.notice.received_at >= since
         ]:
-            yield waits
+            yield pending_page
         before: tuple[datetime, UUID] | None = None
         while page := await self.in_thread(
             sent_packages, self._engine, system_id, before=before, limit=SENT_PAGE
@@ -188,11 +191,11 @@ class AxisBackend:
     # --- receiving ---
 
     async def deliveries_between(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return the deliveries to a system with an id in a range."""
+        """Return the ids of a system's deliveries that lie in an id range."""
         return await self.in_thread(deliveries_between, self._engine, system_id, first, last)
 
     async def waiting(self, system_id: str) -> AsyncIterator[Sequence[WaitingDelivery]]:
-        """Yield pages of waiting deliveries."""
+        """Yield pages of a system's pending deliveries."""
         after: dict[Lane, tuple[datetime, UUID]] = {}
         while page := await self.in_thread(
             waiting_after, self._engine, system_id, after, limit=CAME_PAGE
@@ -214,7 +217,7 @@ class AxisBackend:
                 return
 
     async def count(self, system_id: str, kind: str) -> int:
-        """Return the number of waiting deliveries of a message type."""
+        """Count the pending deliveries of a message type."""
         return (await self.in_thread(count_waiting, self._engine, system_id)).get(kind, 0)
 
     async def fetch(self, system_id: str, delivery_id: UUID, scope: Scope) -> tuple[int, Answer]:
@@ -234,14 +237,14 @@ class AxisBackend:
             answer = await as_body(
                 call, held.digest, held.size_bytes, media_type=EDXML, headers=headers
             )
-        # 3. Record the fetch. If the answer is lost after this, the client fetches again.
+        # 3. Record the fetch. If the response is lost after this, the client fetches again.
         await self._installation.take_step(system_id, delivery_id, Step.FETCH)
         return size_bytes, answer
 
     async def record_result(
         self, system_id: str, delivery_id: UUID, result: DeliveryResult, why: str | None
     ) -> None:
-        """Record a client's answer about a delivery."""
+        """Confirm or refuse a delivery according to the result that the client reports."""
         if result is DeliveryResult.DONE:
             await self._installation.take_step(system_id, delivery_id, Step.CONFIRM)
         elif result is DeliveryResult.FAIL:
@@ -256,7 +259,7 @@ class AxisBackend:
         return directory.agencies(await self._directory(), self.now())
 
     async def agencies_qd20(self, level: int | None) -> Rows:
-        """Return the offices with a code of QĐ 20/2020."""
+        """Return the offices that have a Decision 20/2020 code."""
         return directory.agencies_qd20(await self._directory(), self.now(), level)
 
     async def units(self, since: int) -> Rows:
@@ -281,7 +284,7 @@ class AxisBackend:
         return _judged_as_sent(verdict, find_failure_reasons(self._engine, verdict.deliveries))
 
     def _parts(self, held: DeliveryWithBody) -> Sequence[PackagePart]:
-        """Return a delivery's separate attachments, if this API can deliver them.
+        """Return a delivery's detached attachments, if the VXP API can deliver them.
 
         Raises:
             PartsTooLargeError: they are too large; this also raises an alarm for the operator.

@@ -1,7 +1,7 @@
-"""The interface between the VXP operations and their data source: an axis or an agent's spool.
+"""The interface between the VXP operations and their backend, an axis or an agent's spool.
 
-The operations know the client's headers, ids, words and peculiarities. The data source knows
-packages, deliveries and offices, and nothing of the client.
+The operations handle the client's headers, ids, vocabulary and quirks. The backend handles
+packages, deliveries and offices, and knows nothing about the client.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ Rows = Iterator[dict[str, Any]]
 
 
 class DeliveryResult(StrEnum):
-    """A client's answer about a delivery."""
+    """The processing result that a VXP client reports for a delivery."""
 
     DONE = "done"  #: it has stored the package: confirms the delivery
     FAIL = "fail"  #: it cannot store the package: refuses the delivery
@@ -40,7 +40,10 @@ class DeliveryResult(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SubmissionResult:
-    """The result of a submission; with neither flag set the package was accepted."""
+    """The result of submitting a package through the VXP API.
+
+    The package was accepted if neither ``waits`` nor ``refused`` is set.
+    """
 
     package_id: UUID
     waits: bool = False  #: stored, but without a verdict yet
@@ -58,12 +61,12 @@ class RecipientState:
     status_code: str | None
     confirmed_at: datetime | None
     reason: str | None = None  #: why it is held, set aside or ended
-    why: str | None = None  #: the words of the system or operator that ended it
+    why: str | None = None  #: the reason given by the system or operator that ended it
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SentPackage:
-    """A sent package."""
+    """A sent package with the state of each recipient, as the VXP API lists it."""
 
     package_id: UUID
     kind: str | None  #: the message type; None where it could not be read
@@ -79,7 +82,7 @@ class SentPackage:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WaitingDelivery:
-    """A waiting delivery."""
+    """A pending delivery, as the VXP API lists it."""
 
     delivery_id: UUID
     kind: str
@@ -93,30 +96,33 @@ class WaitingDelivery:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Bounds:
-    """Settings of the VXP API."""
+    """The limits and options that a backend sets for the VXP API."""
 
     short_ids: bool  #: docIds of 24 hex digits instead of UUIDs
     sent_days: int  #: period of getSentEdocList without dates
-    at_once: int  #: packages that are read at the same time
+    at_once: int  #: maximum number of packages read concurrently
     package_bytes: int  #: the largest package
     body_s: float  #: the longest pause (s) within a body
 
 
 class Backend(Protocol):
-    """The data source of the operations; every method may raise ``AxisError``."""
+    """The data source of the VXP operations.
+
+    Every method may raise ``AxisError``.
+    """
 
     @property
     def bounds(self) -> Bounds:
-        """The settings."""
+        """The limits and options of the VXP API."""
 
     def now(self) -> datetime:
-        """Return the present time."""
+        """Return the current time."""
 
     async def in_thread(self, function: Callable[P, R], *args: P.args, **kwargs: P.kwargs) -> R:
-        """Run a function that waits for a disk or takes long."""
+        """Run a blocking or slow function in a worker thread."""
 
     async def identify(self, scope: Scope) -> Signed:
-        """Verify the caller's secret, and return what it signed.
+        """Authenticate a request by the caller's secret, and return the signed values.
 
         Raises:
             AxisError: no valid signature.
@@ -132,25 +138,25 @@ class Backend(Protocol):
         """
 
     async def submit(self, system_id: str, pieces: AsyncIterator[bytes]) -> SubmissionResult:
-        """Accept a package; on return it is stored durably."""
+        """Submit a package, which is stored durably when this method returns."""
 
     async def packages_between(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return a system's packages with an id in a range."""
+        """Return the ids of a system's packages that lie in an id range."""
 
     async def deliveries_between(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return the deliveries to a system with an id in a range."""
+        """Return the ids of a system's deliveries that lie in an id range."""
 
     async def sent(self, system_id: str, package_ids: Sequence[UUID]) -> Sequence[SentPackage]:
-        """Return a system's packages in their present state, in this order."""
+        """Return a system's packages with their current state, in the order of the given ids."""
 
     def sent_since(self, system_id: str, since: datetime) -> AsyncIterator[Sequence[SentPackage]]:
-        """Yield pages of the packages sent since an instant, newest first."""
+        """Yield pages of the packages sent since a given time, newest first."""
 
     def waiting(self, system_id: str) -> AsyncIterator[Sequence[WaitingDelivery]]:
-        """Yield pages of a system's waiting deliveries: urgent first, then oldest."""
+        """Yield pages of a system's pending deliveries, urgent ones first and then by age."""
 
     async def count(self, system_id: str, kind: str) -> int:
-        """Return the number of waiting deliveries of a message type."""
+        """Count the pending deliveries of a message type."""
 
     async def fetch(self, system_id: str, delivery_id: UUID, scope: Scope) -> tuple[int, Answer]:
         """Record that a delivery was fetched, and return its size and exact bytes.
@@ -162,7 +168,7 @@ class Backend(Protocol):
     async def record_result(
         self, system_id: str, delivery_id: UUID, result: DeliveryResult, why: str | None
     ) -> None:
-        """Record a client's answer about a delivery, with its reason; this is idempotent.
+        """Record the result that a client reports for a delivery, idempotently.
 
         Raises:
             DeliveryUnknownError, DeliveryOverError, TransitionRefusedError: it is not possible now.
@@ -172,7 +178,7 @@ class Backend(Protocol):
         """Return every addressable office."""
 
     async def agencies_qd20(self, level: int | None) -> Rows:
-        """Return the offices with a code of QĐ 20/2020, of one level or of all."""
+        """Return the offices that have a Decision 20/2020 code, optionally of one level only."""
 
     async def units(self, since: int) -> Rows:
         """Return every office, including closed ones, that changed after a version."""

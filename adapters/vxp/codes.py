@@ -1,4 +1,4 @@
-"""Converts refusals for VXP clients: an error number, and a text for people in ErrorDesc."""
+"""Convert refusals to the error numbers and ErrorDesc messages of the VXP API."""
 
 from __future__ import annotations
 
@@ -45,25 +45,25 @@ _NUMBERS: Final[Mapping[str, str]] = {
     "http.cut-off": BAD_FILE,
 }
 
-#: The most reasons in one ErrorDesc.
+#: Maximum number of reasons in one ErrorDesc.
 _MOST: Final = 10
 
 
 @dataclass(frozen=True, slots=True)
 class ClientError:
-    """A refusal in the client's form."""
+    """A refusal in the VXP format, with an error number and a description."""
 
     number: str
     desc: str
 
 
 def client_error(refusal: Refusal, also: Sequence[Refusal] = ()) -> ClientError:
-    """Return a refusal in the client's form, with all further errors."""
+    """Convert a refusal and any further errors to the VXP error format."""
     return ClientError(number_of(refusal), describe(refusal, also))
 
 
 def number_of(refusal: Refusal) -> str:
-    """Return the client's error number for a refusal."""
+    """Return the VXP error number for a refusal."""
     if refusal.fault is not Fault.INPUT:
         return AXIS
     if refusal.code in _NUMBERS:
@@ -72,13 +72,16 @@ def number_of(refusal: Refusal) -> str:
 
 
 def describe(refusal: Refusal, also: Sequence[Refusal] = ()) -> str:
-    """Return the ErrorDesc: every reason with its place, the next step, and our error code."""
+    """Build the ErrorDesc text of a refusal from its reasons, hint and error code.
+
+    Each reason includes its location in the package.
+    """
     reasons = [_reason(cause) for cause in (also or (refusal,))]
     return written(reasons, refusal.hint("vi"), refusal.code)
 
 
 def written(reasons: Sequence[str], hint: str, code: str) -> str:
-    """Return an ErrorDesc from finished sentences."""
+    """Join formatted reasons, a hint and an error code into an ErrorDesc text."""
     return f"{' | '.join(reasons[:_MOST])} → {hint} [{code}]"
 
 

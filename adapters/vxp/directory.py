@@ -1,4 +1,4 @@
-"""The axis's offices in the VXP clients' format."""
+"""Convert the offices in the directory to the format of the VXP API."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ PSEUDO: Final = "W00"
 
 
 def agencies(directory: Directory, at: datetime) -> Iterator[dict[str, Any]]:
-    """Yield every addressable office."""
+    """Yield every addressable office in the VXP API's agency format."""
     t = micros(at)
     for record in _addressable(directory.records(), t):
         code = code_at(record, t)
@@ -30,7 +30,7 @@ def agencies(directory: Directory, at: datetime) -> Iterator[dict[str, Any]]:
 def agencies_qd20(
     directory: Directory, at: datetime, level: int | None
 ) -> Iterator[dict[str, Any]]:
-    """Yield the offices with a code of QĐ 20/2020, of one level or of all."""
+    """Yield the offices that have a Decision 20/2020 code, optionally of one level only."""
     t = micros(at)
     for record in _addressable(directory.records(), t):
         code = next(
@@ -44,7 +44,7 @@ def agencies_qd20(
 def units(
     directory: Directory, touched: Mapping[str, int], at: datetime
 ) -> Iterator[dict[str, Any]]:
-    """Yield the given offices, with closed ones marked."""
+    """Yield the given offices in the VXP unit format, marking closed offices as deleted."""
     t = micros(at)
     for office_id, version in touched.items():
         record = directory.record(office_id)
@@ -71,9 +71,9 @@ def units(
 
 def _addressable(records: Iterable[Record], t: int) -> Iterator[Record]:
     for record in records:
-        standing = standing_at(record, t)
-        works = standing is not None and standing.state in (State.ACTIVE, State.SUSPENDED)
-        if works and PSEUDO not in code_at(record, t):
+        status = standing_at(record, t)
+        is_open = status is not None and status.state in (State.ACTIVE, State.SUSPENDED)
+        if is_open and PSEUDO not in code_at(record, t):
             yield record
 
 

@@ -6,6 +6,6 @@ from axis.errors import AxisError
 
 
 class PartsTooLargeError(AxisError):
-    """The attachments of a delivery came apart, and are too large for this door."""
+    """The detached attachments of a delivery are too large to be inlined by the VXP API."""
 
     code = "vxp.parts-too-large"

@@ -1,8 +1,9 @@
-"""Extracts the file from a client's request body, which has CRLF appended and a shortened hash.
+"""Extract the uploaded file from a VXP request body and verify its ``hash-file`` header.
 
-``hash-file`` is a SHA-256 in hex without the leading zero of each byte below 0x10. It has 32 to 64
-digits and cannot be decoded, so both forms of the hash are computed for the body with and without
-its last CRLF, and compared. The CRLF is removed only if the hash matches only without it.
+Clients append CRLF to the file. ``hash-file`` is a SHA-256 in hex without the leading zero of each
+byte below 0x10. It has 32 to 64 digits and cannot be decoded, so both forms of the hash are
+computed for the body with and without its last CRLF, and compared. The CRLF is removed if the hash
+matches only without it.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ _APPENDED: Final = b"\r\n"
 
 
 def short_hex(digest: bytes) -> str:
-    """Return a digest in the clients' shortened form."""
+    """Format a digest as VXP clients do, in hex without the leading zero of each byte."""
     return "".join(f"{byte:x}" for byte in digest)
 
 
@@ -30,23 +31,29 @@ def fits(digest: bytes, announced: str) -> bool:
 
 
 class FileOfBody:
-    """Takes the body in pieces and yields the file; holds back at most two bytes."""
+    """A streaming decoder that extracts the uploaded file from a VXP request body.
+
+    It holds back at most two bytes.
+    """
 
     def __init__(self, announced: str | None) -> None:
-        """Keep ``hash-file``; without one (None) the body is the file."""
+        """Initialize the decoder with the ``hash-file`` header value.
+
+        If the value is None, the whole body is the file.
+        """
         self._announced = announced
         self._hash = hashlib.sha256()  # of all bytes except those held back
         self._held = b""
 
     def feed(self, piece: bytes) -> bytes:
-        """Add a piece; return bytes that certainly belong to the file."""
+        """Consume a chunk of the body and return the bytes known to belong to the file."""
         data = self._held + piece
         sure, self._held = data[: -len(_APPENDED)], data[-len(_APPENDED) :]
         self._hash.update(sure)
         return sure
 
     def end(self) -> bytes:
-        """Return the rest of the file after the last piece.
+        """Verify the hash and return the remaining bytes of the file after the last chunk.
 
         Raises:
             AxisError: ``vxp.hash-file``: the hash matches neither the body nor the body without its

@@ -1,8 +1,8 @@
-"""Converts the clients' docId: a UUID, or its first 24 hex digits for clients with short ids.
+"""Convert between UUIDs and VXP docIds, which may be shortened to 24 hex digits.
 
-The DocId from ``sendEdoc`` is the package's id; a docId in a mailbox is the delivery's id. 96 bits
-of a hash-based id are enough to distinguish one system's packages; an ambiguous docId matches
-nothing. Pure functions.
+The DocId from ``sendEdoc`` is the package's id. A docId in a mailbox is the delivery's id. 96 bits
+of a hash-based id are enough to distinguish one system's packages, and an ambiguous docId matches
+nothing.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ _SHORT: Final = re.compile(r"[0-9a-fA-F]{24}", re.ASCII)
 
 @dataclass(frozen=True, slots=True)
 class Range:
-    """The range of ids that a docId can mean, both ends included."""
+    """The inclusive range of UUIDs that match a VXP docId."""
 
     first: UUID
     last: UUID
 
 
 def parse_doc_id(text: str) -> Range:
-    """Return the ids that a docId can mean.
+    """Parse a full or shortened VXP docId into the range of matching UUIDs.
 
     Raises:
         AxisError: ``vxp.document-unknown``: it is malformed, so it matches nothing.
@@ -40,5 +40,5 @@ def parse_doc_id(text: str) -> Range:
 
 
 def write_doc_id(value: UUID, *, short: bool) -> str:
-    """Return the docId for an id."""
+    """Format a UUID as a full or shortened VXP docId."""
     return value.hex[:24] if short else str(value)

@@ -1,4 +1,4 @@
-"""Returns a delivery with separate attachments as one file, using constant memory.
+"""Stream a delivery and its detached attachments as one file, using constant memory.
 
 The clients of this API can receive attachments only inside the file. The envelope's signed bytes
 stay unchanged; see :mod:`axis.envelope.inlining`.
@@ -26,7 +26,7 @@ _GROUP: Final = 4
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Segment:
-    """A part of the file, read from a source."""
+    """A contiguous section of an assembled package file, with a function that reads it."""
 
     size_bytes: int
     read: Callable[[int], Iterator[bytes]]  #: reads from an offset on
@@ -51,9 +51,10 @@ async def as_whole(
     *,
     headers: Mapping[str, str],
 ) -> tuple[int, Answer]:
-    """Return the size of the whole file, and the file or its requested range.
+    """Return the size and the response for a package with its attachments inlined.
 
-    All stored bytes are read and compared with their digests first.
+    The response contains the whole file or the requested range. All stored bytes are read and
+    compared with their digests first.
 
     Raises:
         BodyMissingError, BodyCorruptError: the store is damaged.

@@ -1,4 +1,4 @@
-"""The two message types of VXP: the two values of its ``messageType``.
+"""Map between the axis's message types and the two values of VXP's ``messageType``.
 
 This is the only module of the VXP API that names message types, because the protocol itself does.
 Messages of other types are not offered here; systems receive them by another API.
@@ -24,5 +24,5 @@ def word_of(kind: str | None) -> str:
 
 
 def type_of(kind: str | None) -> str:
-    """Return the message type; an unreadable package is listed with the documents."""
+    """Return the given message type, defaulting to documents for an unreadable package."""
     return kind or TYPES[USUAL]

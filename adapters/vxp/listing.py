@@ -1,4 +1,4 @@
-"""Selects the rows of a list that a client asked for, reading page by page."""
+"""Filter and paginate a stream of rows for the VXP list operations."""
 
 from __future__ import annotations
 
@@ -14,7 +14,11 @@ async def chosen(
     passed: int,
     wanted: int | None,
 ) -> AsyncIterator[list[T]]:
-    """Yield matching rows, without the first ``passed``, up to ``wanted`` (None: all)."""
+    """Yield pages of the rows that match a filter, applying an offset and a limit.
+
+    ``passed`` is the number of matching rows to skip. ``wanted`` is the maximum number of rows, or
+    None for all.
+    """
     async for page in pages:
         found = [item for item in page if fits(item)]
         skipped = min(passed, len(found))

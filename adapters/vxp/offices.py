@@ -1,4 +1,4 @@
-"""Operations on offices: clients fetch the complete list, which is streamed."""
+"""VXP operations on the office directory, which stream the complete list to clients."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _JSON_MOST: Final = 64 * 1024
 
 
 class Registering(msgspec.Struct):
-    """The body of ``registerAgency``."""
+    """The JSON request body of the VXP ``registerAgency`` operation."""
 
     code: str = ""
     name: str = ""
@@ -43,7 +43,7 @@ async def agencies(request: Request) -> Answer:
 
 
 async def agencies_qd20(request: Request) -> Answer:
-    """Return the offices with a code of QĐ 20/2020, of one level or of all."""
+    """Return the offices that have a Decision 20/2020 code, optionally of one level only."""
     text = request.signed.text("level")
     if text is not None and not (text.isascii() and text.isdecimal() and 1 <= int(text[:3]) <= 9):
         raise AxisError("vxp.parameter", name="level", reason="a whole number from 1 to 9")
@@ -52,7 +52,7 @@ async def agencies_qd20(request: Request) -> Answer:
 
 
 async def synchronize(request: Request) -> Answer:
-    """Return every office, with closed ones marked; with ``fromVersion`` only later changes."""
+    """List all offices including closed ones, or only the changes after ``fromVersion``."""
     text = request.signed.text("fromVersion")
     if text is not None and not (text.isascii() and text.isdecimal() and len(text) <= 18):
         raise AxisError("vxp.parameter", name="fromVersion", reason="a whole number")
@@ -60,7 +60,10 @@ async def synchronize(request: Request) -> Answer:
 
 
 async def register(request: Request) -> Answer:
-    """Return whether an office is as the client states; systems cannot change the directory."""
+    """Handle ``registerAgency``, which succeeds only if the directory already matches.
+
+    Systems cannot change the directory.
+    """
     registering = await _registering(request)
     if await _own_name(request, registering.code) != registering.name.strip():
         _note(request, "register", registering.code)
@@ -71,7 +74,7 @@ async def register(request: Request) -> Answer:
 
 
 async def delete(request: Request) -> Answer:
-    """Refuse to delete an office, and give the reason."""
+    """Handle ``deleteAgency`` by refusing it, because only the operator can close offices."""
     code = request.signed.demand("AgencyCode")
     await _own_name(request, code)
     _note(request, "delete", code)
@@ -81,7 +84,7 @@ async def delete(request: Request) -> Answer:
 
 
 async def _own_name(request: Request, code: str) -> str:
-    """Return the name of an office that the caller acts for; other offices are refused."""
+    """Return the name of an office, or raise an error if the caller does not act for it."""
     name = await request.backend.own_name(request.system_id, code)
     if name is None:
         _note(request, "register", code)
@@ -105,9 +108,9 @@ async def _registering(request: Request) -> Registering:
     return registering
 
 
-def _note(request: Request, what: str, code: str) -> None:
-    """Log a system's request to change the directory, for the operator; nothing is changed."""
-    extra = {"system": request.system_id, "asked": what, "office": code[:64]}
+def _note(request: Request, action: str, code: str) -> None:
+    """Log a system's refused request to change the directory, for the operator."""
+    extra = {"system": request.system_id, "asked": action, "office": code[:64]}
     log.info("a system asks for a change of the directory", extra=extra)
 
 

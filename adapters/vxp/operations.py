@@ -1,4 +1,4 @@
-"""The names of the operations, as they occur in the path."""
+"""The names of the VXP operations, as they appear in the URL path."""
 
 from __future__ import annotations
 

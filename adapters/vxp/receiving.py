@@ -1,4 +1,4 @@
-"""Operations on the mailbox; unconfirmed deliveries are listed again at every poll."""
+"""VXP operations on the mailbox, which lists unconfirmed deliveries on every poll."""
 
 from __future__ import annotations
 
@@ -19,54 +19,57 @@ from adapters.vxp.responses import DONE, JSON, Rows, accepted, listed, time_text
 from adapters.vxp.sending import RECEIVED
 from axis.errors import AxisError
 
-#: A multiple of three bytes, so that the pieces' Base64 texts can be joined.
+#: Chunks are encoded in multiples of three bytes, so that their Base64 texts can be joined.
 _THREE: Final = 3
 
 
 async def received(request: Request) -> Answer:
-    """Return the unconfirmed deliveries: urgent first, then oldest."""
+    """List the unconfirmed deliveries, urgent ones first and then by age."""
     kind = request.kind()
     since, until = request.span()
-    passed, wanted = request.page()
-    return await listed(_waiting(request, kind, since, until, passed, wanted))
+    offset, limit = request.page()
+    return await listed(_waiting(request, kind, since, until, offset, limit))
 
 
 async def get(request: Request) -> Answer:
     """Return the bytes of a delivery as Base64 in JSON, using constant memory."""
-    size, answer = await _give(request)
+    size, response = await _give(request)
     length = len(_head()) + 4 * ((size + 2) // _THREE) + len(_TAIL)
-    return Answer(body=_encoded(answer.body), headers=dict(JSON), length=length)
+    return Answer(body=_encoded(response.body), headers=dict(JSON), length=length)
 
 
 async def download(request: Request) -> Answer:
     """Return the exact bytes of a delivery."""
-    _, answer = await _give(request)
-    return answer
+    _, response = await _give(request)
+    return response
 
 
 async def update(request: Request) -> Answer:
-    """Record a client's answer about a delivery: ``done`` confirms, ``fail`` refuses."""
+    """Handle ``updateStatus``, where ``done`` confirms a delivery and ``fail`` refuses it."""
     delivery_id = await request.find(request.backend.deliveries_between)
     try:
-        word = DeliveryResult(request.signed.demand("status").lower())
+        result = DeliveryResult(request.signed.demand("status").lower())
     except ValueError as error:
         # Business statuses (01 … 16) are separate packages, signed by the office.
         raise AxisError(
             "vxp.parameter", name="status", reason="done, fail or processing"
         ) from error
-    await request.backend.record_result(request.system_id, delivery_id, word, _read_reason(request))
+    await request.backend.record_result(request.system_id, delivery_id, result, _read_reason(request))
     return accepted()
 
 
 def _read_reason(request: Request) -> str | None:
-    """Return ``description`` on one line; a long or odd text does not invalidate the answer."""
+    """Return the ``description`` parameter, truncated to one line of printable text.
+
+    A long or malformed text does not invalidate the request.
+    """
     text = " ".join(request.signed.values.get("description", ()))
     printable = "".join(letter if letter.isprintable() else " " for letter in text)
     return " ".join(printable.split())[:WHY_MOST] or None
 
 
 def counting(kind: str) -> Callable[[Request], Awaitable[Answer]]:
-    """Return the operation that counts waiting deliveries of one message type."""
+    """Create a handler that counts the pending deliveries of one message type."""
 
     async def count(request: Request) -> Answer:
         return accepted(count=await request.backend.count(request.system_id, kind))
@@ -84,8 +87,8 @@ async def _waiting(
     kind: str,
     since: datetime | None,
     until: datetime | None,
-    passed: int,
-    wanted: int | None,
+    offset: int,
+    limit: int | None,
 ) -> Rows:
     def fits(delivery: WaitingDelivery) -> bool:
         return (
@@ -94,7 +97,7 @@ async def _waiting(
             and (until is None or delivery.routed_at < until)
         )
 
-    async for page in chosen(request.backend.waiting(request.system_id), fits, passed, wanted):
+    async for page in chosen(request.backend.waiting(request.system_id), fits, offset, limit):
         yield [_row(request, delivery) for delivery in page]
 
 

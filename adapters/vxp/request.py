@@ -1,4 +1,4 @@
-"""One request of a client: its identity, signed parameters and body, and the data source."""
+"""The VXP request object, with the caller, signed parameters, body and backend."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ PAGE_MOST: Final = 1000
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """A request whose signature was verified."""
+    """A VXP request whose header signature has been verified."""
 
     scope: Scope
     receive: Receive
@@ -55,13 +55,16 @@ class Request:
         return length_of(self.scope)
 
     def pieces(self, *, limit: int) -> AsyncIterator[bytes]:
-        """Yield the body in pieces, see :func:`adapters.gateway.request_body.read_pieces`."""
+        """Yield the request body in chunks, enforcing size and time limits.
+
+        See :func:`adapters.gateway.request_body.read_pieces`.
+        """
         return read_pieces(
             self.scope, self.receive, limit=limit, patience_s=self.backend.bounds.body_s
         )
 
     async def body(self, *, limit: int) -> bytes:
-        """Return a small body as one value.
+        """Read a small request body into memory.
 
         Raises:
             AxisError: see :meth:`pieces`.
@@ -73,7 +76,7 @@ class Request:
         return write_doc_id(value, short=self.backend.bounds.short_ids)
 
     async def find(self, between: Between) -> UUID:
-        """Return the system's package or delivery that ``docId`` names.
+        """Resolve the ``docId`` parameter to the id of one of the caller's packages or deliveries.
 
         Raises:
             AxisError: it is missing, or came with two values.
@@ -98,7 +101,7 @@ class Request:
         return TYPES[word]
 
     def span(self) -> tuple[datetime | None, datetime | None]:
-        """Return the start of ``fromDate``, and the end of the day or second of ``toDate``.
+        """Return the time range from the start of ``fromDate`` to the end of ``toDate``.
 
         Raises:
             AxisError: ``vxp.parameter``: one of them is invalid.
@@ -106,7 +109,7 @@ class Request:
         return self._instant("fromDate", end=False), self._instant("toDate", end=True)
 
     def page(self) -> tuple[int, int | None]:
-        """Return how many rows to skip, and how many to return (None: all).
+        """Return the row offset and the row limit, which is None if there is no page size.
 
         Raises:
             AxisError: ``vxp.parameter``: they are not whole numbers.

@@ -1,6 +1,6 @@
-"""Answers in the clients' format: one JSON object in ASCII, whole or as a stream of rows.
+"""Build VXP responses as ASCII-only JSON objects, optionally streaming their rows.
 
-The Java client reads some answers as US-ASCII, so Vietnamese letters are written as JSON escapes,
+The Java client reads some responses as US-ASCII, so Vietnamese letters are written as JSON escapes,
 which every client decodes. Refusals have HTTP status 200, because the client's HTTP library
 discards the body of any other status.
 """
@@ -23,19 +23,19 @@ Rows = AsyncIterator[Sequence[Mapping[str, Any]]]
 
 
 def accepted(desc: str = DONE, **more: Any) -> Answer:
-    """Return the answer to a successful operation."""
+    """Build the VXP response for a successful operation."""
     return _whole({"status": "OK", "ErrorCode": OK, "ErrorDesc": desc, **more})
 
 
 def refused(error: ClientError, **more: Any) -> Answer:
-    """Return the answer to a refused operation, with all reasons."""
+    """Build the VXP response for a refused operation, with all reasons."""
     return _whole({"status": "FAIL", "ErrorCode": error.number, "ErrorDesc": error.desc, **more})
 
 
 async def listed(rows: Rows) -> Answer:
-    """Return a list that is streamed page by page, using constant memory.
+    """Build a VXP list response that is streamed page by page, using constant memory.
 
-    The first page is read before the answer begins, so that an error can still be answered as a
+    The first page is read before the response begins, so that an error can still be reported as a
     refusal.
     """
     first = await anext(rows, None) or []
@@ -43,7 +43,7 @@ async def listed(rows: Rows) -> Answer:
 
 
 def time_text(at: datetime | None) -> str:
-    """Format an instant for clients, in Vietnam's time."""
+    """Format a timestamp in Vietnam's time zone for VXP clients."""
     return at.astimezone(VIETNAM).strftime("%Y-%m-%d %H:%M:%S") if at else ""
 
 

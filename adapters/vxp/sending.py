@@ -1,4 +1,4 @@
-"""The operation ``sendEdoc``, and the list of sent packages."""
+"""The VXP operations that submit a package and list the sent packages."""
 
 from __future__ import annotations
 
@@ -53,15 +53,16 @@ _STATUS: Final[Mapping[str, str]] = {
 
 
 class Sending:
-    """Limits how many packages are read at once in one process."""
+    """The VXP handler for submissions, which limits concurrent uploads in one process."""
 
     def __init__(self, most: int) -> None:
         self._turns = asyncio.Semaphore(most)
 
     async def send(self, request: Request) -> Answer:
-        """Accept a package and answer with its verdict; refusals have a ``DocId`` too.
+        """Submit a package and respond with its verdict.
 
-        Without this key the client fails with an internal error and loses the reason.
+        A refusal also has the key ``DocId``. Without it the client fails with an internal error and
+        loses the reason.
         """
         try:
             return await self._send(request)
@@ -71,7 +72,7 @@ class Sending:
     async def _send(self, request: Request) -> Answer:
         backend = request.backend
         request.kind()
-        # 1. Check for capacity first, so that a sender told to retry has not sent the body in vain.
+        # 1. Check capacity first, so that a sender who must retry does not upload the body in vain.
         if self._turns.locked():
             raise AxisError("http.too-many", retry_after_s=1)
         await backend.check_capacity(request.system_id, request.length or 0)
@@ -88,13 +89,13 @@ class Sending:
         # 2. Store the bytes, and return the verdict if it is ready in time; otherwise the sender
         #    finds it in getSentEdocList.
         async with self._turns:
-            taken = await backend.submit(request.system_id, pieces())
-        if taken.refused is not None:
-            return refused(taken.refused, DocId="")
-        doc_id = request.write_id(taken.package_id)
-        if taken.waits:
+            result = await backend.submit(request.system_id, pieces())
+        if result.refused is not None:
+            return refused(result.refused, DocId="")
+        doc_id = request.write_id(result.package_id)
+        if result.waits:
             return accepted(WAITS, DocId=doc_id)
-        return accepted(AGAIN, DocId=doc_id) if taken.again else accepted(DocId=doc_id)
+        return accepted(AGAIN, DocId=doc_id) if result.again else accepted(DocId=doc_id)
 
 
 async def sent(request: Request) -> Answer:
@@ -104,11 +105,11 @@ async def sent(request: Request) -> Answer:
         package_id = await request.find(request.backend.packages_between)
         return await listed(_one(request, package_id))
     since, until = request.span()
-    passed, wanted = request.page()
+    offset, limit = request.page()
     if since is None:
         now, period = request.backend.now(), timedelta(days=request.backend.bounds.sent_days)
         since = max(min(until or now, now), _EPOCH) - period
-    return await listed(_sent(request, kind, since, until, passed, wanted))
+    return await listed(_sent(request, kind, since, until, offset, limit))
 
 
 async def _one(request: Request, package_id: UUID) -> Rows:
@@ -120,14 +121,14 @@ async def _sent(
     kind: str,
     since: datetime,
     until: datetime | None,
-    passed: int,
-    wanted: int | None,
+    offset: int,
+    limit: int | None,
 ) -> Rows:
     def fits(package: SentPackage) -> bool:
         return type_of(package.kind) == kind and (until is None or package.at < until)
 
     pages = request.backend.sent_since(request.system_id, since)
-    async for page in chosen(pages, fits, passed, wanted):
+    async for page in chosen(pages, fits, offset, limit):
         yield _rows_of(request, page)
 
 

@@ -1,10 +1,10 @@
-"""Verifies the clients' signature over their headers: HMAC-SHA256 with a shared secret.
+"""Verify the HMAC-SHA256 signature that VXP clients compute over their headers.
 
-``sign-header`` is a JSON object of the headers, ``hash-header`` the HMAC over its exact text, and
-``sign-header-key`` the list of names. The HMAC is verified first, then that every listed name is in
-the object and equals the header that was sent; otherwise a caller could sign one set of headers and
-send another. Unsigned headers are ignored. The timestamp proves nothing, because clients reuse one
-for days. Pure functions.
+``sign-header`` is a JSON object of the headers, ``hash-header`` is the HMAC over its exact text
+with a shared secret, and ``sign-header-key`` is the list of names. The HMAC is verified first. Then
+every listed name must be in the object and equal the header that was sent, because otherwise a
+caller could sign one set of headers and send another. Unsigned headers are ignored. The timestamp
+proves nothing, because clients reuse one for days.
 """
 
 from __future__ import annotations
@@ -34,14 +34,14 @@ Secrets = Callable[[str], Sequence[tuple[str, bytes]]]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Signed:
-    """The parameters that a caller signed."""
+    """The header parameters that a VXP client signed, with the system that signed them."""
 
     system_id: str
     secret_id: str
     values: Mapping[str, tuple[str, ...]]  #: distinct values by parameter name in lower case
 
     def text(self, name: str, *, most: int = VALUE_MOST) -> str | None:
-        """Return a parameter, or None if it was not sent.
+        """Return an optional signed parameter, or None if it was not sent.
 
         Raises:
             AxisError: ``vxp.parameter-twice``: it has two values.
@@ -61,7 +61,7 @@ class Signed:
         return values[0]
 
     def demand(self, name: str) -> str:
-        """Return a required parameter.
+        """Return a required signed parameter.
 
         Raises:
             AxisError: ``vxp.parameter``: it was not sent.
@@ -74,11 +74,11 @@ class Signed:
 
 
 def verify(headers: Headers, secrets: Secrets) -> Signed:
-    """Return the parameters signed with a system's shared secret.
+    """Verify the signature of VXP request headers, and return the signed parameters.
 
     Raises:
-        AxisError: ``access.denied``: no secret of the system matches; all causes give the same
-            answer.
+        AxisError: ``access.denied``: no secret of the system matches. All causes give the same
+            response.
         AxisError: ``vxp.headers-differ``: the HMAC is valid, but the headers differ from the signed
             ones.
     """
@@ -162,7 +162,7 @@ def _read(text: bytes) -> dict[str, str]:
 
 
 def _text(value: bytes) -> str:
-    """Decode a header; clients write UTF-8 or, as HTTP specifies, Latin-1."""
+    """Decode a header value as UTF-8, falling back to Latin-1."""
     try:
         return value.decode("utf-8").strip()
     except UnicodeDecodeError:
