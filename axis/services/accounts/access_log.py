@@ -1,7 +1,7 @@
-"""Record each time that a person looks at documents or searches them.
+"""Write an access log entry whenever a user views or searches documents.
 
-A look is recorded before its answer is shown: what cannot be recorded is not shown. Systems that
-fetch their own documents are no persons; their steps are in the ledger.
+The entry is written before the result is shown, so an access that cannot be recorded shows nothing.
+Systems that fetch their own documents are not users. The ledger records their activity instead.
 """
 
 from __future__ import annotations
@@ -39,17 +39,17 @@ _WORD_BYTES: Final = 8
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Look:
-    """What a person asks to see."""
+    """A user's request to view or search documents, for the access log."""
 
     who: str
     action: str  #: a command such as ``trace``, or a page of the console such as ``/search``
     packages: Collection[Package] = ()
-    delivery_ids: Collection[UUID] = ()  #: their packages are meant
-    document: str | None = None  #: its whole history is shown; as typed, see :func:`gather`
-    entry: int | UUID | None = None  #: of the ledger; its package is meant
-    log: int | None = None  #: of this entry; default: the newest
-    criteria: Sequence[str] = ()  #: names of what is searched by
-    #: searched words, of which only keyed digests are recorded, or the number of documents
+    delivery_ids: Collection[UUID] = ()  #: their packages are recorded
+    document: str | None = None  #: a name as typed; its whole history is shown, see :func:`gather`
+    entry: int | UUID | None = None  #: a ledger entry; its package is recorded
+    log: int | None = None  #: the log that contains ``entry``; default: the newest
+    criteria: Sequence[str] = ()  #: names of the search criteria
+    #: a document number, or search words, of which only keyed digests are recorded
     text: str = ""
     why: str | None = None
 
@@ -57,14 +57,14 @@ class Look:
 def begin_reading(
     engine: sa.Engine, sealer: Sealer | None, look: Look, *, role: Role, now: datetime
 ) -> None:
-    """Check that an account may see documents by a command, and record that it does.
+    """Check that an account may view documents with a command, and log the access.
 
     Raises:
         AxisError: ``admin.not-permitted``: the account does not have the role.
-        AxisError: ``admin.no-reason``: the command gives out more than a reader may see, and no
-            reason was given.
-        AxisError: ``admin.not-recorded``: the look cannot be recorded.
-        DatabaseUnavailableError: likewise; try later.
+        AxisError: ``admin.no-reason``: the command needs more than the reader role, and no reason
+            was given.
+        AxisError: ``admin.not-recorded``: the access cannot be recorded.
+        DatabaseUnavailableError: the access cannot be recorded now; try again later.
     """
     order = Order(who=look.who, role=role, command=look.action, arguments={}, why=look.why)
     with _demanding_record(), transaction(engine) as connection:
@@ -75,58 +75,61 @@ def begin_reading(
 
 
 def record_look(engine: sa.Engine, sealer: Sealer | None, look: Look, *, now: datetime) -> None:
-    """Record what a person is about to be shown.
+    """Record in the access log the documents that a user is about to see.
 
-    Without a sealer the searched words leave no digest: the account may not read the ledger's key.
+    Without a sealer, no digests of the search words are stored. This serves accounts that may not
+    read the ledger's key.
 
     Raises:
-        AxisError: ``admin.not-recorded``: it cannot be recorded.
-        DatabaseUnavailableError: likewise; try later.
+        AxisError: ``admin.not-recorded``: the access cannot be recorded.
+        DatabaseUnavailableError: the access cannot be recorded now; try again later.
     """
     with _demanding_record(), reading(engine) as connection:  # one statement: one round trip
         _add_look(connection, sealer, look, now=now)
 
 
 def _add_look(
-    connection: sa.Connection, sealer: Sealer | None, look: Look, *, now: datetime
+    connection: sa.Connection, sealer: Sealer | None, access: Look, *, now: datetime
 ) -> None:
-    """Record a look: a row for each document that it is known to show, else one for the list."""
-    shown, text = list(look.packages), look.text
-    if look.document:
-        shown += shown_with(connection, look.document)
-        text = text if shown else look.document
+    """Add an access log entry per document shown, or a single entry if none is known."""
+    shown, text = list(access.packages), access.text
+    if access.document:
+        shown += shown_with(connection, access.document)
+        text = text if shown else access.document
     elif text:
         shown += packages_called(connection, text.strip())
-    if look.entry is not None and (entry := entry_named(connection, look.entry, log=look.log)):
+    if access.entry is not None and (entry := entry_named(connection, access.entry, log=access.log)):
         shown += packages_called(connection, str(entry.package_id))
     first = {package.document_id or package.id: package.id for package in reversed(shown)}
     package_ids = set(first.values())
-    if look.delivery_ids:
-        package_ids |= packages_of_deliveries(connection, look.delivery_ids)
+    if access.delivery_ids:
+        package_ids |= packages_of_deliveries(connection, access.delivery_ids)
     words = words_of(text)[:MOST_WORDS] if sealer else ()
-    readings = []
+    log_entries = []
     for package_id in package_ids or (None,):
-        reading_id = uuid4()
-        readings.append(
+        entry_id = uuid4()
+        log_entries.append(
             Reading(
-                id=reading_id,
+                id=entry_id,
                 at=now,
-                who=look.who,
-                action=look.action,
+                who=access.who,
+                action=access.action,
                 package_id=package_id,
-                criteria=" ".join(look.criteria),
-                words=" ".join(_digest(sealer, reading_id, word) for word in words if sealer),
-                why=look.why,
+                criteria=" ".join(access.criteria),
+                words=" ".join(_digest(sealer, entry_id, word) for word in words if sealer),
+                why=access.why,
             )
         )
-    add_readings(connection, readings)
+    add_readings(connection, log_entries)
 
 
 def looks_at(engine: sa.Engine, name: str, *, limit: int) -> list[Reading]:
-    """Return who looked at a document, newest first; see :func:`is_of_document`.
+    """Return the access log entries of a document, newest first.
+
+    See :func:`is_of_document` for the packages that belong to a document.
 
     Raises:
-        AxisError: ``document.unknown``: nothing goes by this name.
+        AxisError: ``document.unknown``: no document or package has this name.
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
@@ -135,14 +138,14 @@ def looks_at(engine: sa.Engine, name: str, *, limit: int) -> list[Reading]:
 
 
 def is_of_document(connection: sa.Connection, name: str) -> sa.ColumnElement[bool]:
-    """Return the condition that a package belongs to a document: it has the same DocumentId.
+    """Return an SQL condition that selects the packages of a document by its DocumentId.
 
     Args:
         connection: the transaction; an auditor's rights are enough.
         name: a DocumentId, a number/notation or a package id.
 
     Raises:
-        AxisError: ``document.unknown``: nothing goes by this name.
+        AxisError: ``document.unknown``: no document or package has this name.
     """
     named = packages_called(connection, name.strip())
     if not named:
@@ -152,19 +155,22 @@ def is_of_document(connection: sa.Connection, name: str) -> sa.ColumnElement[boo
 
 
 def has_searched(sealer: Sealer, record: Reading, words: Sequence[str]) -> bool:
-    """Return whether all these words were among those searched; see :func:`words_of`."""
+    """Return whether an access log entry records a search for all of the given words.
+
+    The words must be normalised with :func:`words_of`.
+    """
     digests = record.words.split()
     return all(_digest(sealer, record.id, word) in digests for word in words)
 
 
-def _digest(sealer: Sealer, reading_id: UUID, word: str) -> str:
-    # The record's id makes equal words of two searches look different.
-    return sealer.digest(reading_id.bytes + word.encode(), size=_WORD_BYTES).hex()
+def _digest(sealer: Sealer, entry_id: UUID, word: str) -> str:
+    # Including the entry's id gives the same word a different digest in each search.
+    return sealer.digest(entry_id.bytes + word.encode(), size=_WORD_BYTES).hex()
 
 
 @contextmanager
 def _demanding_record() -> Iterator[None]:
-    """Explain why a look cannot be recorded, such as a database user who may only read."""
+    """Convert a database error, such as a read-only user, into ``admin.not-recorded``."""
     try:
         yield
     except DBAPIError as error:

@@ -1,7 +1,8 @@
-"""Commit to each day's records of who looked at documents in the ledger, and remove old records.
+"""Record a daily digest of the access log in the ledger, and purge old entries.
 
-The entry of a day has the number of its records and their digest. Records are removed in whole
-days, which an entry says, too; so a missing record is either explained or found.
+The ledger entry of a day contains the number of its access log entries and their digest. Entries
+are purged in whole days, and the ledger records each purge. A missing access log entry is therefore
+either explained or detected.
 """
 
 from __future__ import annotations
@@ -29,17 +30,17 @@ from axis.store.access_log import (
 from axis.store.engine import transaction
 from axis.store.ledger import append, entries_of
 
-#: Stands in the place of a package's id in the ledger entries about these records.
+#: Used in place of a package id in the ledger entries about the access log.
 READINGS_ID: Final = uuid5(NAMESPACE_URL, "urn:axis:readings")
-#: How long after midnight a look of the day before may still be recorded.
+#: How long after midnight an access of the previous day may still be recorded.
 SETTLE: Final = timedelta(hours=1)
 
 
 def close_days(engine: sa.Engine, sealer: Sealer, *, now: datetime) -> int:
-    """Write the ledger entries of the days that are over; return how many were missing.
+    """Record the access log digest of each completed day, and return the number added.
 
     Raises:
-        DatabaseUnavailableError: the next call does the rest.
+        DatabaseUnavailableError: the next call records the remaining days.
     """
     today = (now - SETTLE).astimezone(VIETNAM).date()
     with transaction(engine) as connection:
@@ -65,9 +66,9 @@ def close_days(engine: sa.Engine, sealer: Sealer, *, now: datetime) -> int:
 
 
 def changed_days(engine: sa.Engine) -> Iterator[date]:
-    """Yield the days whose records are not those of their ledger entry, or that have none.
+    """Yield the days whose access log does not match a digest in the ledger.
 
-    Days that were purged cannot be compared any more; the newest ones have no entry yet.
+    Purged days can no longer be compared, and the most recent days have no ledger entry yet.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -87,7 +88,7 @@ def changed_days(engine: sa.Engine) -> Iterator[date]:
 
 
 def count_old(engine: sa.Engine, settings: RetentionSettings, *, now: datetime) -> int:
-    """Return how many records :func:`purge_readings` would remove."""
+    """Return the number of access log entries that are past their retention period."""
     before = _first_kept(settings, now)
     if before is None:
         return 0
@@ -98,7 +99,7 @@ def count_old(engine: sa.Engine, settings: RetentionSettings, *, now: datetime) 
 def purge_readings(
     engine: sa.Engine, sealer: Sealer, settings: RetentionSettings, *, now: datetime
 ) -> int:
-    """Remove the records of days whose time is over, say so in the ledger, and count them.
+    """Delete expired access log entries, record the purge, and return their number.
 
     Raises:
         DatabaseUnavailableError: nothing was removed.
@@ -106,7 +107,7 @@ def purge_readings(
     before = _first_kept(settings, now)
     if before is None:
         return 0
-    close_days(engine, sealer, now=now)  # no record goes that the ledger does not know
+    close_days(engine, sealer, now=now)  # an entry is deleted only after the ledger covers it
     with transaction(engine) as connection:
         removed = remove_readings(connection, before=_begin(before))
         if removed:
@@ -121,7 +122,7 @@ def _first_kept(settings: RetentionSettings, now: datetime) -> date | None:
 
 
 def _recorded(connection: sa.Connection) -> tuple[dict[date, tuple[int, str]], date]:
-    """Return day → count and digest by the ledger, and the first day that was not purged."""
+    """Return the ledger's count and digest for each day, and the first day not purged."""
     closed = {}
     kept_from = date.min
     for entry in entries_of(connection, [READINGS_ID]):
@@ -141,8 +142,11 @@ def _digest_of(connection: sa.Connection, day: date) -> tuple[int, str]:
 
 
 def _digest(records: Iterable[Reading]) -> str:
-    """Return the SHA-256 of the records as lines of canonical JSON, in the order of time and id."""
-    whole = hashlib.sha256()
+    """Return the SHA-256 of access log entries, encoded as lines of canonical JSON.
+
+    The entries must be ordered by time and id.
+    """
+    hasher = hashlib.sha256()
     for record in records:
         fields = [
             str(record.id),
@@ -154,8 +158,8 @@ def _digest(records: Iterable[Reading]) -> str:
             record.words,
             record.why or "",
         ]
-        whole.update(encode_canonical(fields) + b"\n")
-    return whole.hexdigest()
+        hasher.update(encode_canonical(fields) + b"\n")
+    return hasher.hexdigest()
 
 
 def _append(

@@ -1,8 +1,8 @@
-"""Check that an account may run a command now, and record that it did.
+"""Authorise admin commands and record them as admin actions.
 
-A command is recorded before it changes anything, so a command that failed half-way is on record,
-and one without a record did not run. Two-person commands are requested once, approved by somebody
-else, and then run again unchanged; an approval is valid for one run, for a day.
+A command is recorded before it changes anything. A command that failed half-way is therefore on
+record, and a command without a record did not run. A two-person command is requested once, approved
+by another user, and then run again unchanged. An approval is valid for one run within a day.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from axis.store.engine import transaction
 from axis.store.ledger import append, entries_of
 from axis.trust.roles import Role, may
 
-#: An unanswered request, or an unused approval, expires after this.
+#: An unanswered request or an unused approval expires after this time.
 REQUEST_LIVES: Final = timedelta(days=1)
 #: Commands whose secrets earlier versions recorded; migration 0023 removed them.
 _ONCE_WITH_SECRETS: Final = frozenset(
@@ -67,15 +67,15 @@ class Order:
 
     @property
     def digest(self) -> bytes:
-        """SHA-256 of account, command, arguments and secrets; an approval applies to it only."""
-        said = [self.who, self.command, dict(self.arguments)]
+        """The SHA-256 of account, command, arguments and secrets, to which approvals bind."""
+        fields = [self.who, self.command, dict(self.arguments)]
         if self.secrets:
-            said.append(self.secrets.hex())
-        return hashlib.sha256(encode_canonical(said)).digest()
+            fields.append(self.secrets.hex())
+        return hashlib.sha256(encode_canonical(fields)).digest()
 
 
 def demand(engine: sa.Engine, order: Order) -> None:
-    """Check that the account has the required role; records nothing.
+    """Check that an account has the role that a command requires, without recording it.
 
     Raises:
         AxisError: ``admin.not-permitted``: the account does not have the role.
@@ -86,7 +86,7 @@ def demand(engine: sa.Engine, order: Order) -> None:
 
 
 def demand_role(connection: sa.Connection, order: Order) -> None:
-    """Do what :func:`demand` does, within a transaction."""
+    """Check within a transaction that an account has the role that a command requires."""
     if not may(roles_of_all(connection), order.who, order.role):
         raise AxisError(
             "admin.not-permitted", account=order.who, command=order.command, role=order.role.value
@@ -96,7 +96,7 @@ def demand_role(connection: sa.Connection, order: Order) -> None:
 def begin(
     engine: sa.Engine, sealer: Sealer, order: Order, *, two_persons: bool, now: datetime
 ) -> Act:
-    """Record that a command runs now, in the database and in the ledger.
+    """Authorise an admin command and record it in the database and the ledger.
 
     Raises:
         AxisError: ``admin.not-permitted``: the account does not have the role.
@@ -124,16 +124,16 @@ def answer(
     why: str | None,
     now: datetime,
 ) -> Request:
-    """Record a second person's approval or refusal of a request, and return the request.
+    """Record a second user's approval or refusal of a request, and return the request.
 
     Raises:
         AxisError: ``admin.request-unknown``: no such request is open.
-        AxisError: ``admin.own-request``: the request is their own.
-        AxisError: ``admin.not-permitted``: they do not have the command's role themselves.
+        AxisError: ``admin.own-request``: the approver made the request.
+        AxisError: ``admin.not-permitted``: the approver does not have the command's role.
     """
     with transaction(engine) as connection:
-        waiting = requests_waiting(connection, since=now - REQUEST_LIVES)
-        request = next((request for request in waiting if request.id == request_id), None)
+        pending = requests_waiting(connection, since=now - REQUEST_LIVES)
+        request = next((request for request in pending if request.id == request_id), None)
         if request is None:
             raise AxisError("admin.request-unknown", request=str(request_id))
         if request.who == who:
@@ -142,29 +142,35 @@ def answer(
             )
         command = "admin approve" if approved else "admin refuse"
         arguments = {"request": str(request_id), "digest": request.digest.hex()}
-        order = Order(who=who, role=request.role, command=command, arguments=arguments, why=why)
-        demand_role(connection, order)
+        invocation = Order(who=who, role=request.role, command=command, arguments=arguments, why=why)
+        demand_role(connection, invocation)
         answer_request(connection, request_id, approved=approved, by=who, now=now)
-        _record(connection, sealer, order, None, now)
+        _record(connection, sealer, invocation, None, now)
     return request
 
 
 def list_acts(
     engine: sa.Engine, *, who: str | None, command: str | None, since: datetime | None, limit: int
 ) -> Sequence[Act]:
-    """Return the commands that people ran, newest first; one word selects all of a noun."""
+    """Return the recorded admin actions, newest first.
+
+    A ``command`` of one word, such as ``cert``, selects all commands of that group.
+    """
     with transaction(engine) as connection:
         return acts(connection, who=who, command=command, since=since, limit=limit)
 
 
 def list_requests(engine: sa.Engine, now: datetime) -> Sequence[Request]:
-    """Return the commands that wait for a second person, oldest first."""
+    """Return the pending approval requests, oldest first."""
     with transaction(engine) as connection:
         return requests_waiting(connection, since=now - REQUEST_LIVES)
 
 
 def list_roles(engine: sa.Engine) -> Mapping[str, Collection[Role]]:
-    """Return account → roles; without any, every account may do everything."""
+    """Return the roles of each account.
+
+    If no account has a role, every account may run every command.
+    """
     with transaction(engine) as connection:
         return roles_of_all(connection)
 
@@ -178,9 +184,9 @@ def set_roles(
     by: str,
     now: datetime,
 ) -> Collection[Role]:
-    """Replace the roles of an account, or with ``keep`` add to them; return what it has now.
+    """Replace an account's roles, or add to them with ``keep``, and return the new roles.
 
-    Without roles the account is removed.
+    An account that is left without roles is removed.
 
     Raises:
         AxisError: ``admin.unknown``: the account to remove has no roles.
@@ -197,7 +203,10 @@ def set_roles(
 def replace_roles(
     connection: sa.Connection, account: str, roles: Collection[Role], *, by: str, now: datetime
 ) -> None:
-    """Do what :func:`set_roles` does, within a transaction."""
+    """Replace the roles of an account within a transaction.
+
+    See :func:`set_roles` for the errors.
+    """
     before = roles_of_all(connection)
     if not roles and account not in before:
         raise AxisError("admin.unknown", account=account)
@@ -207,23 +216,23 @@ def replace_roles(
     give_roles(connection, account, roles, by=by, now=now)
 
 
-def _approval(connection: sa.Connection, order: Order, now: datetime) -> Request | None:
-    request = request_of_digest(connection, order.digest, since=now - REQUEST_LIVES)
+def _approval(connection: sa.Connection, invocation: Order, now: datetime) -> Request | None:
+    request = request_of_digest(connection, invocation.digest, since=now - REQUEST_LIVES)
     if request is not None and request.approved:
         use_request(connection, request.id, now=now)
     return request
 
 
-def _ask(connection: sa.Connection, order: Order, now: datetime) -> Request:
+def _ask(connection: sa.Connection, invocation: Order, now: datetime) -> Request:
     request = Request(
         id=uuid4(),
         at=now,
-        who=order.who,
-        role=order.role,
-        command=order.command,
-        arguments=order.arguments,
-        digest=order.digest,
-        why=order.why,
+        who=invocation.who,
+        role=invocation.role,
+        command=invocation.command,
+        arguments=invocation.arguments,
+        digest=invocation.digest,
+        why=invocation.why,
     )
     add_request(connection, request)
     return request
@@ -232,9 +241,9 @@ def _ask(connection: sa.Connection, order: Order, now: datetime) -> Request:
 def record_of_system(
     connection: sa.Connection, sealer: Sealer, order: Order, *, now: datetime
 ) -> Act:
-    """Record a change that a system makes to its own configuration, in the same transaction.
+    """Record a system's change to its own configuration, in the caller's transaction.
 
-    Its credential authorises it; no operating system account is involved.
+    The system's credential authorises the change. No operating system account is involved.
     """
     return _record(connection, sealer, order, None, now)
 
@@ -242,28 +251,28 @@ def record_of_system(
 def _record(
     connection: sa.Connection,
     sealer: Sealer,
-    order: Order,
+    invocation: Order,
     request: Request | None,
     now: datetime,
 ) -> Act:
-    act = Act(
+    action = Act(
         id=uuid4(),
         at=now,
-        who=order.who,
-        role=order.role,
-        command=order.command,
-        arguments=order.arguments,
-        why=order.why,
+        who=invocation.who,
+        role=invocation.role,
+        command=invocation.command,
+        arguments=invocation.arguments,
+        why=invocation.why,
         approved_by=request.answered_by if request else None,
     )
-    add_act(connection, act)
-    append(connection, [sealer.seal(entry_of(act))])
-    return act
+    add_act(connection, action)
+    append(connection, [sealer.seal(entry_of(action))])
+    return action
 
 
 def entry_of(act: Act) -> Entry:
-    """Return the ledger entry for an act; private values are in it as commitments."""
-    said = [
+    """Build the ledger entry of an admin action, with private values as commitments."""
+    fields = [
         str(act.id),
         act.at.isoformat(timespec="microseconds"),
         act.who,
@@ -277,7 +286,7 @@ def entry_of(act: Act) -> Entry:
         event=Event.ADMINISTRATIVE_ACT,
         at=act.at,
         package_id=act.id,
-        body_sha256=hashlib.sha256(encode_canonical(said)).digest(),
+        body_sha256=hashlib.sha256(encode_canonical(fields)).digest(),
         facts={"command": act.command, "role": act.role.value},
         who=act.who,
         why=act.why,
@@ -285,10 +294,10 @@ def entry_of(act: Act) -> Entry:
 
 
 def changed_acts(engine: sa.Engine) -> Iterator[tuple[str, UUID]]:
-    """Yield the recorded commands that are not as the ledger has them, and how.
+    """Yield the problem code and id of each admin action that does not match the ledger.
 
-    An earlier version recorded secrets with a few commands, which were removed since. Of these,
-    everything but the arguments is compared.
+    An earlier version recorded secrets with a few commands, and those secrets have since been
+    removed. For these commands, everything except the arguments is compared.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -300,26 +309,26 @@ def changed_acts(engine: sa.Engine) -> Iterator[tuple[str, UUID]]:
         with transaction(engine) as connection:
             entries = {
                 entry.package_id: entry
-                for entry in entries_of(connection, [act.id for act in chunk])
+                for entry in entries_of(connection, [action.id for action in chunk])
             }
-        for act in chunk:
-            entry = entries.get(act.id)
+        for action in chunk:
+            entry = entries.get(action.id)
             if entry is None:
-                yield "act-without-evidence", act.id
-            elif not _is_as_recorded(act, entry):
-                yield "act-changed", act.id
+                yield "act-without-evidence", action.id
+            elif not _is_as_recorded(action, entry):
+                yield "act-changed", action.id
 
 
-def _is_as_recorded(act: Act, entry: LoggedEntry) -> bool:
-    due, opened = entry_of(act), msgspec.json.decode(entry.opening, type=dict[str, str])
-    if act.command in _ONCE_WITH_SECRETS and _lacks_secret(act.arguments):
+def _is_as_recorded(action: Act, entry: LoggedEntry) -> bool:
+    expected, opened = entry_of(action), msgspec.json.decode(entry.opening, type=dict[str, str])
+    if action.command in _ONCE_WITH_SECRETS and _lacks_secret(action.arguments):
         facts = parse_leaf(entry.leaf).facts
-        return (facts, opened.get("who"), opened.get("why")) == (due.facts, due.who, due.why)
-    return due.body_sha256 is not None and opened.get("body") == f"sha256:{due.body_sha256.hex()}"
+        return (facts, opened.get("who"), opened.get("why")) == (expected.facts, expected.who, expected.why)
+    return expected.body_sha256 is not None and opened.get("body") == f"sha256:{expected.body_sha256.hex()}"
 
 
 def _lacks_secret(arguments: object) -> bool:
-    """Return whether ``{"removed": true}`` stands anywhere in the arguments."""
+    """Return whether the arguments contain the marker ``{"removed": true}`` at any depth."""
     if not isinstance(arguments, Mapping):
         return False
     return arguments.get("removed") is True or any(map(_lacks_secret, arguments.values()))

@@ -1,7 +1,7 @@
-"""Manage the accounts of the web console, and authenticate people by password and one-time code.
+"""Manage web console accounts, and authenticate users by password and one-time code.
 
-The kind of an account only decides what the console shows; :mod:`axis.services.accounts` decides
-what it may change, as for commands.
+The kind of an account only decides which pages the console shows. As for commands,
+:mod:`axis.services.accounts` decides which changes the account may make.
 """
 
 from __future__ import annotations
@@ -40,16 +40,16 @@ _SEAL: Final = "console"
 
 
 class Kind(StrEnum):
-    """The kind of an account: what the console shows it."""
+    """The type of a console account, which determines the pages that it can see."""
 
-    OPERATOR = "operator"  #: everything, and the actions
+    OPERATOR = "operator"  #: sees everything and can run operator actions
     AUDITOR = "auditor"  #: everything, read-only
     VIEWER = "viewer"  #: the documents of one office
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NewSecrets:
-    """New credentials, which are shown to their person once and cannot be read again."""
+    """New credentials of a console account, which are shown to the user only once."""
 
     name: str
     password: str
@@ -66,11 +66,11 @@ def add_account(
     by: str,
     now: datetime,
 ) -> NewSecrets | None:
-    """Create an account, and return the credentials for its person.
+    """Create a console account and return its initial credentials.
 
-    Without a key to encrypt them it has none: it signs in only through the OpenID provider. A
-    viewer sees the documents of ``office``, a code. Where people have roles, an operator gets the
-    role operator under the same name.
+    Without a key to encrypt them, the account has no credentials and can sign in only through the
+    OpenID provider. A viewer sees the documents of the office with the code ``office``. If roles
+    are in use, an operator account also gets the operator role under the same name.
 
     Raises:
         OfficeUnknownError: no office has this code now.
@@ -81,12 +81,12 @@ def add_account(
         if office is not None:
             office_id = load_directory(connection).office_with(office, now).office_id
         account = open_openid_account(connection, name, kind, office_id=office_id, by=by, now=now)
-        given = _renew_credentials(connection, account, key) if key is not None else None
-        named = roles_of_all(connection)
-        if named and kind is Kind.OPERATOR and Role.OPERATOR not in named.get(name, ()):
-            roles = {*named.get(name, ()), Role.OPERATOR}
+        credentials = _renew_credentials(connection, account, key) if key is not None else None
+        all_roles = roles_of_all(connection)
+        if all_roles and kind is Kind.OPERATOR and Role.OPERATOR not in all_roles.get(name, ()):
+            roles = {*all_roles.get(name, ()), Role.OPERATOR}
             replace_roles(connection, name, roles, by=by, now=now)
-    return given
+    return credentials
 
 
 def open_openid_account(
@@ -101,7 +101,7 @@ def open_openid_account(
     """Create an account that can sign in only through the OpenID provider, and return it.
 
     Raises:
-        AxisError: ``signin.account-taken``: there is one of this name.
+        AxisError: ``signin.account-taken``: an account with this name exists.
     """
     before = console.account_named(connection, name)
     if before is not None and before.removed_at is None:
@@ -122,12 +122,12 @@ def open_openid_account(
         return account
     if not console.add_account_again(connection, account):
         raise AxisError("signin.account-taken", name=name)
-    console.end_sessions(connection, name)  # one may have begun while the account was removed
+    console.end_sessions(connection, name)  # a session may have started during the removal
     return account
 
 
 def list_accounts(engine: sa.Engine) -> Sequence[AccountRecord]:
-    """Return the accounts that may sign in, by name."""
+    """Return the active console accounts, ordered by name."""
     with transaction(engine) as connection:
         return console.list_accounts(connection)
 
@@ -136,19 +136,19 @@ def reset_account(engine: sa.Engine, name: str, *, key: bytes) -> NewSecrets:
     """Give an account a new password and authenticator secret, and end its sessions.
 
     Raises:
-        AxisError: ``signin.account-unknown``: there is none of this name.
+        AxisError: ``signin.account-unknown``: no account has this name.
     """
     with transaction(engine) as connection:
-        given = _renew_credentials(connection, _demand_account(connection, name), key)
+        credentials = _renew_credentials(connection, _demand_account(connection, name), key)
         console.end_sessions(connection, name)
-    return given
+    return credentials
 
 
 def close_account(engine: sa.Engine, name: str, *, by: str, now: datetime) -> None:
-    """Delete an account's secrets and sessions; the record of the account itself is kept.
+    """Close a console account, deleting its secrets and sessions but keeping its record.
 
     Raises:
-        AxisError: ``signin.account-unknown``: there is none of this name.
+        AxisError: ``signin.account-unknown``: no account has this name.
     """
     with transaction(engine) as connection:
         without = {"password": None, "totp": None}
@@ -158,14 +158,14 @@ def close_account(engine: sa.Engine, name: str, *, by: str, now: datetime) -> No
 
 
 def openid_account(engine: sa.Engine, person: Person) -> AccountRecord:
-    """Return the account of a person whom the OpenID provider has identified.
+    """Return the console account of a user whom the OpenID provider has authenticated.
 
-    The first sign-in binds the account to this person: at some providers people can change the
-    name that the account is found by.
+    The first sign-in binds the account to this user, because some providers let users change the
+    name by which the account is found.
 
     Raises:
-        AxisError: ``signin.openid-stranger``: the person has no account here that was made for the
-            provider, or it is another person's.
+        AxisError: ``signin.openid-stranger``: the user has no OpenID account here, or the account
+            is bound to another user.
         DatabaseUnavailableError: this cannot be checked now.
     """
     with transaction(engine) as connection:
@@ -194,10 +194,10 @@ def prove(
     """
     with transaction(engine) as connection:
         account = console.account_named(connection, name)
-    kept = account.password if account is not None and account.removed_at is None else None
+    password_hash = account.password if account is not None and account.removed_at is None else None
     # Check a password even if there is no account: the response time must not reveal names.
-    right = is_password(kept, password)
-    if account is None or account.totp is None or not right:
+    is_correct = is_password(password_hash, password)
+    if account is None or account.totp is None or not is_correct:
         raise SigninDeniedError
     secret = open_secret(key(), account.totp, secret_id=account.name, system_id=_SEAL).decode()
     step = step_of_code(secret, "".join(code.split()), now)
@@ -205,43 +205,43 @@ def prove(
         raise SigninDeniedError
     with transaction(engine) as connection:
         if not console.use_step(connection, account, step):
-            raise SigninDeniedError  # the code was used before, perhaps by somebody who saw it
+            raise SigninDeniedError  # the code was already used, perhaps by an observer
     return account
 
 
 def change_password(
     engine: sa.Engine, name: str, before: str, after: str, *, session: str = ""
 ) -> None:
-    """Replace an account's password by one that its person chose, and end the other sessions.
+    """Set a password chosen by the user, and end the account's other sessions.
 
     Args:
         engine: the database.
-        name: of the account.
+        name: the name of the account.
         before: the current password.
-        after: the new one.
-        session: the secret of the session that goes on.
+        after: the new password.
+        session: the secret of the session that stays open.
 
     Raises:
         SigninDeniedError: the current password is wrong, or was changed meanwhile.
         PasswordWeakError: the new password is too short, or the same as before.
     """
     with transaction(engine) as connection:
-        kept = _demand_account(connection, name).password
-    if kept is None or not is_password(kept, before):
+        password_hash = _demand_account(connection, name).password
+    if password_hash is None or not is_password(password_hash, before):
         raise SigninDeniedError
     if secrets.compare_digest(before.encode(), after.encode()):
         raise PasswordWeakError(least=LEAST)
     hashed = hash_password(after)
     with transaction(engine) as connection:
         if not console.change_account(
-            connection, name, if_password=kept, password=hashed, must_change=False
+            connection, name, if_password=password_hash, password=hashed, must_change=False
         ):
             raise SigninDeniedError
         console.end_sessions(connection, name, but=digest_of_session(session))
 
 
 def digest_of_session(secret: str) -> bytes:
-    """Return what is stored of a session's secret."""
+    """Return the SHA-256 of a session secret, which is the form that is stored."""
     return hashlib.sha256(secret.encode()).digest()
 
 
@@ -255,15 +255,15 @@ def _demand_account(
 
 
 def _renew_credentials(connection: sa.Connection, account: AccountRecord, key: bytes) -> NewSecrets:
-    given = NewSecrets(name=account.name, password=new_password(), totp=new_totp())
-    sealed = seal_secret(key, given.totp.encode(), secret_id=account.name, system_id=_SEAL)
+    credentials = NewSecrets(name=account.name, password=new_password(), totp=new_totp())
+    sealed = seal_secret(key, credentials.totp.encode(), secret_id=account.name, system_id=_SEAL)
     if not console.change_account(
         connection,
         account.name,
-        password=hash_password(given.password),
+        password=hash_password(credentials.password),
         totp=sealed,
         totp_step=None,
         must_change=True,
     ):
         raise AxisError("signin.account-unknown", name=account.name)
-    return given
+    return credentials

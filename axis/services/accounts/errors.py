@@ -1,4 +1,4 @@
-"""Errors of signing in and of pages of the web console."""
+"""Sign-in and session errors of the web console."""
 
 from __future__ import annotations
 
@@ -6,18 +6,18 @@ from axis.errors import AxisError
 
 
 class SigninDeniedError(AxisError):
-    """Name, password or code is wrong; which of them is not said."""
+    """The name, password or one-time code is wrong; the error does not reveal which."""
 
     code = "signin.denied"
 
 
 class SessionOverError(AxisError):
-    """Nobody is signed in, or not any more."""
+    """The user is not signed in, or the session has expired."""
 
     code = "signin.session-over"
 
 
 class PasswordWeakError(AxisError):
-    """A password is too short, or is the one before."""
+    """A new password is too short or the same as the previous password."""
 
     code = "signin.password-weak"

@@ -1,8 +1,9 @@
-"""Sign in through an OpenID provider: authorization code with PKCE (OpenID Connect Core §3.1).
+"""Sign users in with the OpenID Connect authorization code flow and PKCE (Core §3.1).
 
-The provider identifies the person; the axis decides whether they have an account, and what it may
-see. A second factor is up to the provider. Only its discovery document, keys and token endpoint are
-requested, and only if the settings name a provider.
+The provider authenticates the user. The axis decides whether the user has an account, and which
+documents that account may see. Any second factor is the provider's responsibility. Only the
+discovery document, the keys and the token endpoint are requested, and only if a provider is
+configured.
 """
 
 from __future__ import annotations
@@ -27,40 +28,40 @@ from axis.errors import AxisError
 ALGORITHMS: Final = ("RS256", "PS256", "ES256", "EdDSA", "Ed25519")
 _TIMEOUT_S: Final = 10.0
 _MOST_BYTES: Final = 256 * 1024
-#: The accepted difference between clocks, in seconds.
+#: The tolerated clock skew, in seconds.
 _LEEWAY_S: Final = 60
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Provider:
-    """The provider's settings."""
+    """The settings of an OpenID provider."""
 
     issuer: str
     client_id: str
     secret: str  #: empty for a public client
     claim: str  #: the claim that holds the account's name
-    callback: str  #: the URL to which the provider redirects people
+    callback: str  #: the URL to which the provider redirects users
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Person:
-    """Somebody whom the provider has identified."""
+    """A user whom the OpenID provider has authenticated."""
 
-    name: str  #: of the account here; the person may be able to change it
+    name: str  #: the name of the console account; the user may be able to change it
     issuer: str
-    subject: str  #: the person's id at this issuer, which never changes
+    subject: str  #: the user's id at this issuer, which never changes
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Begun:
-    """A started sign-in: the URL to redirect the browser to, and the state that it keeps."""
+    """The redirect URL of a started OpenID sign-in, and the state for the browser to store."""
 
     url: str
     kept: str
 
 
 def begin(provider: Provider) -> Begun:
-    """Start a sign-in.
+    """Start an OpenID sign-in and return the redirect URL and state.
 
     Raises:
         AxisError: ``signin.openid-unavailable``: the provider cannot be reached, or is not the
@@ -84,10 +85,10 @@ def begin(provider: Provider) -> Begun:
 
 
 def finish(provider: Provider, kept: str, *, state: str, code: str, now: datetime) -> Person:
-    """Complete a sign-in and return who it is.
+    """Complete an OpenID sign-in and return the authenticated user.
 
     Args:
-        provider: its settings.
+        provider: the provider's settings.
         kept: the state from :func:`begin` that the browser kept.
         state: the ``state`` parameter of the redirect.
         code: the ``code`` parameter of the redirect.
@@ -98,10 +99,10 @@ def finish(provider: Provider, kept: str, *, state: str, code: str, now: datetim
             valid.
         AxisError: ``signin.openid-unavailable``: the provider cannot be reached.
     """
-    begun = kept.split(".")
-    if len(begun) != 3 or not secrets.compare_digest(begun[0].encode(), state.encode()):
+    state_fields = kept.split(".")
+    if len(state_fields) != 3 or not secrets.compare_digest(state_fields[0].encode(), state.encode()):
         raise AxisError("signin.openid-refused", reason="state")
-    _, nonce, verifier = begun
+    _, nonce, verifier = state_fields
     endpoints = _discover(provider)
     form = {
         "grant_type": "authorization_code",
@@ -114,11 +115,11 @@ def finish(provider: Provider, kept: str, *, state: str, code: str, now: datetim
     client_id, secret = quote_plus(provider.client_id), quote_plus(provider.secret)
     with _client() as client:
         basic = httpx.BasicAuth(client_id, secret) if secret else None
-        answer = _json(
+        response = _json(
             client, "POST", _endpoint(endpoints, "token_endpoint"), data=form, auth=basic
         )
         keys = _json(client, "GET", _endpoint(endpoints, "jwks_uri"))
-    claims = _verified(provider, str(answer.get("id_token", "")), keys, nonce=nonce, now=now)
+    claims = _verified(provider, str(response.get("id_token", "")), keys, nonce=nonce, now=now)
     for claim in (provider.claim, "sub"):
         if not isinstance(claims.get(claim), str) or not claims[claim]:
             raise AxisError("signin.openid-refused", reason=f"no claim {claim}")
@@ -160,7 +161,7 @@ def _discover(provider: Provider) -> Mapping[str, Any]:
 
 
 def _endpoint(endpoints: Mapping[str, Any], name: str) -> str:
-    """Return an endpoint's URL; without TLS only if the provider runs on this machine."""
+    """Return the URL of a provider endpoint, requiring HTTPS except on localhost."""
     url = str(endpoints.get(name, ""))
     parts = urlsplit(url)
     if parts.scheme != "https" and parts.hostname not in ("127.0.0.1", "::1", "localhost"):
@@ -177,11 +178,11 @@ def _client() -> httpx.Client:
 def _json(client: httpx.Client, method: str, url: str, **options: Any) -> Mapping[str, Any]:
     host = urlsplit(url).hostname or "–"
     try:
-        answer = client.request(method, url, headers={"accept": "application/json"}, **options)
-        if answer.status_code in (400, 401):
+        response = client.request(method, url, headers={"accept": "application/json"}, **options)
+        if response.status_code in (400, 401):
             raise AxisError("signin.openid-refused", reason="code")
-        answer.raise_for_status()
-        found = answer.json() if len(answer.content) <= _MOST_BYTES else None
+        response.raise_for_status()
+        found = response.json() if len(response.content) <= _MOST_BYTES else None
     except (httpx.HTTPError, httpx.InvalidURL, ValueError) as error:
         raise AxisError(
             "signin.openid-unavailable", issuer=host, reason=type(error).__name__

@@ -1,4 +1,4 @@
-"""Find the operating system account that runs a command; callers cannot choose it."""
+"""Determine the operating system account that runs a command, which callers cannot choose."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from getpass import getuser
 
 
 def account() -> str:
-    """Return the account that runs this process; under ``sudo``, the account that called it."""
+    """Return the operating system account of this process, or the user who ran ``sudo``."""
     if os.name != "posix":
         return getuser()
     import pwd

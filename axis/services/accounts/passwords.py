@@ -24,7 +24,7 @@ MOST: Final = 256
 #: Letters that are not easily confused, for passwords that are read from paper.
 _LETTERS: Final = "abcdefghjkmnpqrstuvwxyz23456789"
 _PERIOD_S: Final = 30
-#: How many periods a telephone's clock may be early or late.
+#: Tolerated clock skew of the authenticator app, in periods.
 _WINDOW: Final = 1
 
 #: The low-memory profile of RFC 9106: three passes over 64 MiB.
@@ -37,7 +37,7 @@ def new_password() -> str:
 
 
 def new_totp() -> str:
-    """Return a new secret for an authenticator app, Base32."""
+    """Return a new Base32 secret for an authenticator app."""
     return base64.b32encode(secrets.token_bytes(20)).decode()
 
 
@@ -51,7 +51,7 @@ def hash_password(password: str) -> str:
     """Return the hash of a password for storage.
 
     Raises:
-        PasswordWeakError: it is too short.
+        PasswordWeakError: the password is too short or too long.
     """
     if not LEAST <= len(password) <= MOST:
         raise PasswordWeakError(least=LEAST)
@@ -59,7 +59,10 @@ def hash_password(password: str) -> str:
 
 
 def is_password(kept: str | None, password: str) -> bool:
-    """Return whether a password matches its hash; without a hash False, after the same time."""
+    """Return whether a password matches its hash.
+
+    Without a hash the result is False, and the check takes the same time.
+    """
     try:
         Argon2id.verify_phc_encoded(password[:MOST].encode(), kept or _nobodys())
     except InvalidKey:
@@ -68,7 +71,7 @@ def is_password(kept: str | None, password: str) -> bool:
 
 
 def step_of_code(secret: str, code: str, now: datetime) -> int | None:
-    """Return the period to which a code belongs, or None if it is wrong or too old."""
+    """Return the time step of a one-time code, or None if the code is wrong or expired."""
     totp = _totp(secret)
     present = int(now.timestamp()) // _PERIOD_S
     for step in range(present - _WINDOW, present + _WINDOW + 1):
@@ -94,4 +97,4 @@ def _nobodys() -> str:
 
 
 def _totp(secret: str) -> TOTP:
-    return TOTP(base64.b32decode(secret), 6, SHA1(), _PERIOD_S)  # noqa: S303  what the apps know
+    return TOTP(base64.b32decode(secret), 6, SHA1(), _PERIOD_S)  # noqa: S303  apps require SHA-1

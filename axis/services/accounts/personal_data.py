@@ -1,4 +1,4 @@
-"""Tell what the axis holds about one person, why, and how long, for a request of that person."""
+"""Report the personal data stored about a data subject, with purpose and retention."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ from axis.store.access_log import list_readings
 from axis.store.engine import transaction
 from axis.store.search import count_with_words, words_of
 
-#: How a call of the command is recorded.
+#: The action name under which the access log records this command.
 ACTION: Final = "admin personal-data"
-#: English and Vietnamese.
+#: A text in English and Vietnamese.
 Pair = tuple[str, str]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Holding:
-    """One kind of data about a person."""
+    """One category of personal data, with its record count, purpose and retention period."""
 
     what: str
     records: int
-    why: str  #: what it is kept for
-    kept: str  #: for how long
+    why: str  #: the purpose of storing it
+    kept: str  #: the retention period
 
 
 _FOR_EVER: Final = ("no end is set", "không đặt thời hạn")
@@ -39,7 +39,7 @@ _ACCOUNTABLE: Final = (
     "để sau này chứng minh ai đã thay đổi gì; sổ cái có cam kết về dữ liệu này",
 )
 
-#: Kind of data → what it is, and what it is kept for.
+#: The description and the purpose of each category of data.
 KINDS: Final[Mapping[str, tuple[Pair, Pair]]] = {
     "subjects": (
         ("documents whose subject has all words of the name",
@@ -85,9 +85,9 @@ def personal_data(
     email: str | None,
     lang: Lang,
 ) -> list[Holding]:
-    """Return what the records hold about a person, by name and, if given, account and address.
+    """Return the personal data stored under a name and, optionally, an account and e-mail.
 
-    The contents of documents are not read: they belong to the offices that wrote them.
+    The contents of documents are not read, because they belong to the offices that wrote them.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -101,7 +101,7 @@ def personal_data(
             found["searches"] = sum(
                 has_searched(sealer, record, words)
                 for record in list_readings(connection, only_searches=True)
-                if record.action != ACTION  # the question itself
+                if record.action != ACTION  # exclude this query itself
             )
         if email:
             found["contacts"] = counts.count_contacts(connection, email)
@@ -109,15 +109,15 @@ def personal_data(
             found["account"] = counts.count_account(connection, account)
             found["acts"] = counts.count_acts(connection, account)
             found["readings"] = counts.count_looks(connection, account)
-    which = lang == "vi"
+    language_index = lang == "vi"
     days = retention.readings_days
     limited = (f"{days} days", f"{days} ngày") if days else _FOR_EVER
     return [
         Holding(
-            what=KINDS[kind][0][which],
+            what=KINDS[kind][0][language_index],
             records=records,
-            why=KINDS[kind][1][which],
-            kept=(limited if kind in ("searches", "readings") else _FOR_EVER)[which],
+            why=KINDS[kind][1][language_index],
+            kept=(limited if kind in ("searches", "readings") else _FOR_EVER)[language_index],
         )
         for kind, records in found.items()
     ]

@@ -1,7 +1,8 @@
-"""Browser sessions: a random secret in a cookie, and its digest in the database.
+"""Manage browser sessions, with a random secret in a cookie and its digest in the database.
 
-A session ends after a time without requests, and in any case after a working day; when the account
-is removed or reset, or its password changed in another session; and when its person signs out.
+A session expires after an idle timeout, and at the latest after a working day. It also ends when
+the account is removed or reset, when the password is changed in another session, and when the user
+signs out.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ TOUCHED_EVERY: Final = timedelta(minutes=1)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Terms:
-    """How long a session lasts."""
+    """The idle timeout and the maximum lifetime of a session."""
 
     idle: timedelta
     whole: timedelta
@@ -42,13 +43,13 @@ class Terms:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Person:
-    """The person who is signed in."""
+    """The user who is signed in to the console."""
 
     name: str
     kind: Kind
     office_id: str | None
     must_change: bool
-    secret: str  #: of the session
+    secret: str  #: the session secret
 
     @property
     def form_token(self) -> str:
@@ -57,7 +58,7 @@ class Person:
 
 
 def begin_session(engine: sa.Engine, name: str, *, terms: Terms, now: datetime) -> str:
-    """Start a session and return its secret; deletes expired sessions."""
+    """Start a session, delete expired sessions, and return the new session's secret."""
     secret = secrets.token_urlsafe(32)
     with transaction(engine) as connection:
         forget_sessions(connection, idle=now - terms.idle, whole=now - terms.whole)
@@ -66,7 +67,7 @@ def begin_session(engine: sa.Engine, name: str, *, terms: Terms, now: datetime) 
 
 
 def person_of(engine: sa.Engine, secret: str | None, *, terms: Terms, now: datetime) -> Person:
-    """Return the person to whom a session's secret belongs.
+    """Return the signed-in user for a session secret.
 
     Raises:
         SessionOverError: there is no such session, or it has ended.

@@ -1,20 +1,19 @@
-"""Attachments that a sender uploads separately, before the package that refers to them ("parts").
+"""Store detached attachments, which are uploaded before the package that refers to them.
 
-A part is a body like any other, stored under the SHA-256 of its bytes. The database records which
-system uploaded it, and only packages of the same system can refer to it. A part that no package
-refers to is removed after ``[parts] keep_hours``; others are removed with the last such package.
+A detached attachment is stored like any other body, under the SHA-256 of its bytes. The database
+records which system uploaded it, and only packages of that system can refer to it. If no package
+refers to it, it is removed after ``[parts] keep_hours``. Otherwise it is removed with the last such
+package.
 
-========================  ==========================================================================
-:func:`store_part`        store a whole part from a stream
-:func:`find_part`         ask whether a part is there
-:func:`create_upload`     or start a resumable upload …
-:func:`append_upload`     … add bytes at its offset …
-:func:`show_upload`       … ask for its offset, also after a restart …
-:func:`complete_upload`   … and turn it into a part
-:func:`cancel_upload`     or discard it
-========================  ==========================================================================
+* :func:`store_part` stores a whole attachment from a stream.
+* :func:`find_part` checks whether an attachment is stored.
+* :func:`create_upload` starts a resumable upload.
+* :func:`append_upload` adds bytes at the upload's offset.
+* :func:`show_upload` returns that offset, even after a restart.
+* :func:`complete_upload` turns the upload into a stored attachment.
+* :func:`cancel_upload` discards the upload.
 
-All take the id of the authenticated system, which has access to its own uploads only.
+All functions take the id of the authenticated system, which can access only its own uploads.
 """
 
 from __future__ import annotations

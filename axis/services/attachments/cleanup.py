@@ -1,8 +1,8 @@
-"""Removes unused parts and abandoned uploads, in steps that each survive a crash.
+"""Remove unused detached attachments and abandoned uploads, in crash-safe steps.
 
-A part is kept while a package of its system refers to it and is not purged, so a legal hold on the
-package also keeps the part. A part that no package refers to is kept for a while, because the
-package may still follow.
+An attachment is kept while an unpurged package of its system refers to it, so a legal hold on the
+package also keeps the attachment. An unreferenced attachment is kept for a while, because its
+package may still arrive.
 """
 
 from __future__ import annotations
@@ -32,10 +32,10 @@ CHUNK: Final = 200
 
 @dataclass(slots=True)
 class Collected:
-    """The result of a clean-up."""
+    """The numbers of uploads, attachments and files that a cleanup removed."""
 
     uploads: int = 0  #: abandoned uploads that were removed
-    ended: int = 0  #: parts that packages can no longer refer to
+    ended: int = 0  #: expired attachments, to which packages can no longer refer
     removed: int = 0  #: deleted files
 
 
@@ -47,55 +47,57 @@ def collect(
     now: datetime,
     wall: Callable[[], float] = time.time,
 ) -> Collected:
-    """Complete an interrupted clean-up, then remove unused parts and abandoned uploads.
+    """Remove unused detached attachments and abandoned uploads.
+
+    An interrupted cleanup is completed as well.
 
     Raises:
         DatabaseUnavailableError, BodyStoreFullError: finished steps are kept; call it again.
     """
-    done = Collected()
+    result = Collected()
     before = now - timedelta(hours=settings.keep_hours)
-    _end_uploads(engine, bodies, done, before)
-    # 1. Mark unused parts. From here no package can refer to them; after a crash the files exist,
-    #    and the next clean-up deletes them.
+    _end_uploads(engine, bodies, result, before)
+    # 1. Mark unused attachments as expired, so that no package can refer to them. After a crash the
+    #    files still exist, and the next cleanup deletes them.
     while True:
         with transaction(engine) as connection:
-            ended = end_unneeded(connection, before=before, now=now, limit=CHUNK)
-        done.ended += ended
-        if ended < CHUNK:
+            expired = end_unneeded(connection, before=before, now=now, limit=CHUNK)
+        result.ended += expired
+        if expired < CHUNK:
             break
-    _remove(engine, bodies, done, wall)
-    return done
+    _remove(engine, bodies, result, wall)
+    return result
 
 
-def _end_uploads(engine: sa.Engine, bodies: Bodies, done: Collected, before: datetime) -> None:
+def _end_uploads(engine: sa.Engine, bodies: Bodies, result: Collected, before: datetime) -> None:
     while True:
         with transaction(engine) as connection:
             idle = idle_uploads(connection, before=before, limit=CHUNK)
         for upload_id in idle:
-            # The file first: after a crash the row still exists, and the next run repeats this.
+            # Delete the file first. After a crash the row still exists, so the next run retries.
             bodies.uploads.remove(upload_id)
             with transaction(engine) as connection:
                 forget_upload(connection, upload_id)
-        done.uploads += len(idle)
+        result.uploads += len(idle)
         if len(idle) < CHUNK:
             return
 
 
-def _remove(engine: sa.Engine, bodies: Bodies, done: Collected, wall: Callable[[], float]) -> None:
+def _remove(engine: sa.Engine, bodies: Bodies, result: Collected, wall: Callable[[], float]) -> None:
     last: tuple[str, bytes] | None = None
     while True:
         with transaction(engine) as connection:
-            ended = ended_parts(connection, after=last, limit=CHUNK)
-        if not ended:
+            expired = ended_parts(connection, after=last, limit=CHUNK)
+        if not expired:
             return
-        for system_id, digest, needed in ended:
-            # 2. Delete the file, unless another part or a package has the same bytes. After a crash
-            #    the row still exists, and this is repeated.
+        for system_id, digest, needed in expired:
+            # 2. Delete the file, unless another attachment or a package has the same bytes. After a
+            #    crash the row still exists, so this step is repeated.
             if not needed:
                 if not remove_unneeded(bodies, digest, wall):
                     continue  # too new; a later clean-up tries again
-                done.removed += 1
+                result.removed += 1
             # 3. Delete the row.
             with transaction(engine) as connection:
                 forget_part(connection, system_id, digest)
-        last = ended[-1][:2]
+        last = expired[-1][:2]

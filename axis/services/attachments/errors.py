@@ -6,6 +6,6 @@ from axis.errors import AxisError
 
 
 class PartMismatchError(AxisError):
-    """The bytes that came are not those that were announced."""
+    """The digest of an uploaded attachment differs from the announced digest."""
 
     code = "part.mismatch"

@@ -1,7 +1,8 @@
-"""Reserve bytes for attachments before they are written, so that no system exceeds its share.
+"""Reserve storage for attachments before writing them, so that no system exceeds its quota.
 
-What a system has waiting is the sum of its parts that no package refers to and of what its uploads
-have reserved. An upload of known size reserves it at the start; others reserve more as they grow.
+A system's usage is the size of its unreferenced attachments plus the bytes that its uploads have
+reserved. An upload of known size reserves that size at the start. Other uploads reserve more as
+they grow.
 """
 
 from __future__ import annotations
@@ -28,15 +29,15 @@ from axis.store.detached_attachments import (
 )
 from axis.store.engine import transaction
 
-#: An upload of unknown size reserves so many bytes ahead.
+#: An upload of unknown size reserves this many bytes in advance.
 AHEAD: Final = 16 * 1024 * 1024
-#: The upload of a request counts for so long after its process was last heard of.
+#: The reservation of a single-request upload expires this long after its last renewal.
 LEASE: Final = timedelta(minutes=10)
 _RENEWED_AFTER_S: Final = LEASE.total_seconds() / 2
 
 
 class Reservation:
-    """The bytes that one upload may take; use it in one task."""
+    """The storage reserved for one upload, to be used by a single task."""
 
     def __init__(
         self, engine: sa.Engine, upload: UploadRecord, settings: PartSettings, now: datetime
@@ -49,23 +50,23 @@ class Reservation:
         self._began = self._renewed = time.monotonic()
 
     async def cover(self, size_bytes: int, *, most: int) -> None:
-        """Reserve enough for an upload that grows to ``size_bytes``, and later to ``most``.
+        """Extend the reservation to at least ``size_bytes``, reserving ahead up to ``most``.
 
         Raises:
-            AxisError: ``part.too-many-waiting``: the system has too much waiting.
-            DatabaseUnavailableError: cannot tell now.
+            AxisError: ``part.too-many-waiting``: the system has exceeded its quota.
+            DatabaseUnavailableError: the database cannot be reached.
         """
         is_old = time.monotonic() - self._renewed > _RENEWED_AFTER_S
         if size_bytes > self._bytes or (is_old and self._upload.expires_at is not None):
-            wanted = max(self._bytes, min(size_bytes + AHEAD, most))
-            self._bytes = await asyncio.to_thread(self._reserve, size_bytes, wanted)
+            requested_bytes = max(self._bytes, min(size_bytes + AHEAD, most))
+            self._bytes = await asyncio.to_thread(self._reserve, size_bytes, requested_bytes)
             self._renewed = time.monotonic()
 
-    def _reserve(self, least: int, wanted: int) -> int:
+    def _reserve(self, min_bytes: int, requested_bytes: int) -> int:
         now = self._now + timedelta(seconds=time.monotonic() - self._began)
         expires_at = now + LEASE if self._upload.expires_at is not None else None
         with transaction(self._engine) as connection:
-            granted = _granted(connection, self._upload, self._settings, least, wanted, now)
+            granted = _granted(connection, self._upload, self._settings, min_bytes, requested_bytes, now)
             reserve_bytes(connection, self._upload.id, granted, expires_at=expires_at)
         return granted
 
@@ -73,11 +74,11 @@ class Reservation:
 def begin_upload(
     engine: sa.Engine, upload: UploadRecord, settings: PartSettings, now: datetime
 ) -> UploadRecord:
-    """Record an upload and reserve its size, as far as that is known; return it as recorded.
+    """Record an upload, reserve its size if known, and return the stored record.
 
     Raises:
-        AxisError: ``part.too-many-waiting``: the system has too much waiting, or too many uploads.
-        DatabaseUnavailableError: cannot tell now.
+        AxisError: ``part.too-many-waiting``: the system has too many pending bytes or uploads.
+        DatabaseUnavailableError: the database cannot be reached.
     """
     size_bytes = upload.size_bytes or 0
     with transaction(engine) as connection:
@@ -97,16 +98,16 @@ def _granted(
     connection: sa.Connection,
     upload: UploadRecord,
     settings: PartSettings,
-    least: int,
-    wanted: int,
+    min_bytes: int,
+    requested_bytes: int,
     now: datetime,
 ) -> int:
-    """Return how many of the wanted bytes an upload may have."""
+    """Return the number of requested bytes that the system's quota allows for an upload."""
     lock_waiting(connection, upload.system_id)
-    held = waiting_bytes(connection, upload.system_id)
-    held += reserved_bytes(connection, upload.system_id, besides=upload.id, now=now)
-    if held + least > settings.waiting_bytes:
+    used_bytes = waiting_bytes(connection, upload.system_id)
+    used_bytes += reserved_bytes(connection, upload.system_id, besides=upload.id, now=now)
+    if used_bytes + min_bytes > settings.waiting_bytes:
         raise AxisError(
-            "part.too-many-waiting", got=f"{held} B", limit=f"{settings.waiting_bytes} B"
+            "part.too-many-waiting", got=f"{used_bytes} B", limit=f"{settings.waiting_bytes} B"
         )
-    return min(wanted, settings.waiting_bytes - held)
+    return min(requested_bytes, settings.waiting_bytes - used_bytes)

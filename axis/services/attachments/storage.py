@@ -1,4 +1,4 @@
-"""Stores a whole part from a stream, without holding it in memory, and finds it again."""
+"""Store a detached attachment from a stream without buffering it, and look it up."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from axis.store.errors import DatabaseUnavailableError
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StoredPart:
-    """A part that is durable; packages of the system that uploaded it may refer to it."""
+    """A durably stored attachment, to which the uploading system's packages may refer."""
 
     digest: bytes  #: SHA-256 of the exact bytes (32 bytes)
     size_bytes: int
@@ -48,24 +48,24 @@ async def store_part(
     expected: bytes | None = None,
     also: Collection[str] = (),
 ) -> StoredPart:
-    """Store one attachment of an authenticated system. Idempotent.
+    """Store a detached attachment for an authenticated system, idempotently.
 
     Args:
         pieces: the decoded bytes of the attachment, in pieces of any size.
         system_id: the system that uploads it.
         engine: the database.
         bodies: the body store.
-        settings: limits for parts.
+        settings: the limits for detached attachments.
         now: the current time.
         size_bytes: the size that the sender announced, if any.
         expected: the SHA-256 that the sender announced, if any.
-        also: ``sha384`` or ``sha512``, if the envelope will refer to the part by that digest.
+        also: ``sha384`` or ``sha512``, if the envelope refers to the attachment by that digest.
 
     Raises:
         AxisError: ``part.too-large``: it is over the size limit; the rest of it was not read.
-        PartMismatchError: it has another digest than announced; nothing is kept.
-        AxisError: ``part.too-many-waiting``: the system has too many bytes of parts that no package
-            refers to.
+        PartMismatchError: its digest differs from the announced digest; nothing is stored.
+        AxisError: ``part.too-many-waiting``: the system has too many bytes of unreferenced
+            attachments.
         BodyStoreFullError, DatabaseUnavailableError: it cannot be stored now; upload it again.
     """
     upload = UploadRecord(
@@ -77,7 +77,7 @@ async def store_part(
         touched_at=now,
         expires_at=now + LEASE,
     )
-    # 1. Reserve its bytes. What a crash leaves of this ends by itself.
+    # 1. Reserve its bytes. After a crash the reservation expires by itself.
     upload = await asyncio.to_thread(begin_upload, engine, upload, settings, now)
     try:
         # 2. Store the bytes. A crash leaves a file that nothing refers to.
@@ -120,15 +120,15 @@ def _release(engine: sa.Engine, upload: UploadRecord) -> None:
 
 
 def find_part(engine: sa.Engine, system_id: str, digest: bytes) -> StoredPart | None:
-    """Return the part with this SHA-256 if the system has uploaded it, or None.
+    """Return the attachment with this SHA-256 if the system has uploaded it, or None.
 
     Raises:
-        DatabaseUnavailableError: cannot tell now.
+        DatabaseUnavailableError: the database cannot be reached.
     """
     wanted = ("sha256", digest)
     with transaction(engine) as connection:
-        part = parts_brought(connection, system_id, [wanted]).get(wanted)
-    return StoredPart(digest=digest, size_bytes=part.size_bytes) if part else None
+        attachment = parts_brought(connection, system_id, [wanted]).get(wanted)
+    return StoredPart(digest=digest, size_bytes=attachment.size_bytes) if attachment else None
 
 
 def record_stored(
@@ -138,11 +138,11 @@ def record_stored(
     digests: Mapping[str, bytes],
     now: datetime,
 ) -> StoredPart:
-    """Record that a system uploaded a part, whose bytes are durable; return the part.
+    """Record that a system has uploaded a durably stored attachment, and return it.
 
-    ``digests`` are the other ones by which an envelope may refer to it, by algorithm.
+    ``digests`` maps algorithms to the additional digests by which an envelope may refer to it.
     """
-    part = PartRecord(
+    attachment = PartRecord(
         system_id=system_id,
         digest=stored.digest,
         size_bytes=stored.size_bytes,
@@ -151,5 +151,5 @@ def record_stored(
         sha512=digests.get("sha512"),
     )
     with transaction(engine) as connection:
-        record_part(connection, part)
+        record_part(connection, attachment)
     return StoredPart(digest=stored.digest, size_bytes=stored.size_bytes)

@@ -1,7 +1,7 @@
-"""Resumable uploads of parts; they survive a restart of the axis.
+"""Manage resumable attachment uploads, which survive a restart of the axis.
 
-The database row of an upload is created before its file and outlives it for a while, so whatever a
-crash leaves can be found and removed. Completing an upload is idempotent.
+The database row of an upload is created before its file and outlives it for a while, so anything
+left by a crash can be found and removed. Completing an upload is idempotent.
 """
 
 from __future__ import annotations
@@ -38,14 +38,14 @@ from axis.store.engine import transaction
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Upload:
-    """The state of an upload."""
+    """The state of a resumable upload."""
 
     id: UUID
     offset: int  #: number of durable bytes; the next ones start here
     size_bytes: int | None  #: final size, if announced
     digest: bytes | None  #: SHA-256, if announced
     created_at: datetime
-    metadata: str | None = None  #: unchanged from the sender
+    metadata: str | None = None  #: the sender's text, returned unchanged
     is_complete: bool = False
 
 
@@ -60,13 +60,13 @@ def create_upload(
     expected: bytes | None = None,
     metadata: str | None = None,
 ) -> Upload:
-    """Start an upload of an authenticated system.
+    """Start a resumable upload for an authenticated system.
 
     Args:
         engine: the database.
         bodies: the body store.
         system_id: the system that uploads.
-        settings: limits for parts.
+        settings: the limits for detached attachments.
         now: the current time.
         size_bytes: the final size, if the sender knows it.
         expected: the SHA-256 of all bytes, if the sender knows it.
@@ -75,7 +75,7 @@ def create_upload(
     Raises:
         AxisError: ``part.too-large``: the announced size is over the limit.
         AxisError: ``part.too-many-waiting``: the system has too many unfinished uploads, or too
-            many bytes of parts that no package refers to.
+            many bytes of unreferenced attachments.
         BodyStoreFullError, DatabaseUnavailableError: it cannot be stored now; try again.
     """
     if size_bytes is not None and size_bytes > settings.part_bytes:
@@ -100,7 +100,7 @@ def show_upload(engine: sa.Engine, bodies: Bodies, *, system_id: str, upload_id:
 
     Raises:
         UploadGoneError: this system has no such upload.
-        DatabaseUnavailableError: cannot tell now.
+        DatabaseUnavailableError: the database cannot be reached.
     """
     upload = _find(engine, system_id, upload_id)
     if upload.completed is not None and bodies.has(upload.completed):
@@ -120,7 +120,7 @@ async def append_upload(
     now: datetime,
     size_bytes: int | None = None,
 ) -> Upload:
-    """Append bytes; they are durable on return, and also if the stream breaks off.
+    """Append bytes to an upload and store them durably, even if the stream breaks off.
 
     Args:
         pieces: the bytes from ``offset`` on.
@@ -129,7 +129,7 @@ async def append_upload(
         system_id: the system that uploads.
         upload_id: the upload.
         offset: the offset that the sender expects; it must match.
-        settings: limits for parts.
+        settings: the limits for detached attachments.
         now: the current time.
         size_bytes: the final size, if the sender announces it only now.
 
@@ -139,35 +139,35 @@ async def append_upload(
         AxisError: ``part.upload-length``: another size was announced before; nothing was added.
         AxisError: ``part.upload-busy``: another call is writing to it.
         AxisError: ``part.too-large``: it would exceed the announced size or the limit.
-        AxisError: ``part.too-many-waiting``: the system has too much waiting; append later.
+        AxisError: ``part.too-many-waiting``: the system has exceeded its quota; append later.
         BodyStoreFullError, DatabaseUnavailableError: it cannot be stored now.
     """
     upload = await asyncio.to_thread(_find, engine, system_id, upload_id)
     reservation = Reservation(engine, upload, settings, now)
     async with in_threads(bodies.uploads.opened(upload_id)) as file:
-        at = file.tell()
-        if at != offset:
-            raise AxisError("part.upload-offset", expected=at, got=offset)
+        position = file.tell()
+        if position != offset:
+            raise AxisError("part.upload-offset", expected=position, got=offset)
         if size_bytes is not None:
-            if not at <= size_bytes <= settings.part_bytes:
+            if not position <= size_bytes <= settings.part_bytes:
                 raise AxisError(
                     "part.too-large",
                     limit=min(size_bytes, settings.part_bytes),
-                    got=max(size_bytes, at),
+                    got=max(size_bytes, position),
                 )
             await reservation.cover(size_bytes, most=size_bytes)
-            # Before any byte: if the connection breaks, the sender need not announce it again.
+            # Store the size first, so that the sender need not repeat it after a disconnect.
             await asyncio.to_thread(_announce, engine, upload_id, size_bytes)
             upload = replace(upload, size_bytes=size_bytes)
-        most = settings.part_bytes if upload.size_bytes is None else upload.size_bytes
+        max_bytes = settings.part_bytes if upload.size_bytes is None else upload.size_bytes
         async for piece in pieces:
-            if at + len(piece) > most:
-                raise AxisError("part.too-large", limit=most, got=at + len(piece))
-            await reservation.cover(at + len(piece), most=most)
+            if position + len(piece) > max_bytes:
+                raise AxisError("part.too-large", limit=max_bytes, got=position + len(piece))
+            await reservation.cover(position + len(piece), most=max_bytes)
             await asyncio.to_thread(_write, file, piece, bodies.room)
-            at += len(piece)
+            position += len(piece)
     await asyncio.to_thread(_touch, engine, upload_id, now)
-    return _upload(upload, at)
+    return _upload(upload, position)
 
 
 def complete_upload(
@@ -180,7 +180,9 @@ def complete_upload(
     expected: bytes | None = None,
     also: Collection[str] = (),
 ) -> StoredPart:
-    """Turn an upload into a part. Idempotent; reads the stored bytes once to compute their digest.
+    """Complete an upload and store it as a detached attachment, idempotently.
+
+    The stored bytes are read once to compute their digest.
 
     Args:
         engine: the database.
@@ -189,7 +191,7 @@ def complete_upload(
         upload_id: the upload.
         now: the current time.
         expected: the SHA-256 of all bytes, if the sender did not announce it at the start.
-        also: ``sha384`` or ``sha512``, if the envelope will refer to the part by that digest.
+        also: ``sha384`` or ``sha512``, if the envelope refers to the attachment by that digest.
 
     Raises:
         UploadGoneError: this system has no such upload.
@@ -219,7 +221,7 @@ def complete_upload(
         if upload.completed is None or not bodies.has(upload.completed):
             raise
         stored, digests = _again(bodies, upload.completed, also)
-    # 2. The bytes are stored under their digest. Record them as a part of this system.
+    # 2. The bytes are stored under their digest. Record them as this system's attachment.
     return record_stored(engine, system_id, stored, digests, now)
 
 
@@ -228,7 +230,7 @@ def cancel_upload(engine: sa.Engine, bodies: Bodies, *, system_id: str, upload_i
 
     Raises:
         UploadGoneError: this system has no such upload.
-        DatabaseUnavailableError: cannot tell now.
+        DatabaseUnavailableError: the database cannot be reached.
     """
     _find(engine, system_id, upload_id)
     bodies.uploads.remove(upload_id)
@@ -239,7 +241,7 @@ def cancel_upload(engine: sa.Engine, bodies: Bodies, *, system_id: str, upload_i
 def _again(
     bodies: Bodies, digest: bytes, also: Collection[str]
 ) -> tuple[StoredBody, Mapping[str, bytes]]:
-    """Return size and digests of a completed upload, for a sender that lost the response."""
+    """Recompute the size and digests of a completed upload, for a retried request."""
     hashers = {name: hashlib.new(name) for name in also}
     size = 0
     for piece in bodies.stream(digest):

@@ -1,11 +1,11 @@
 """Authorise auditors, and record every export in the ledger.
 
-Before any row is read, three conditions are checked, as far as they are configured: the system
-account is one of ``[audit] people``; the database user has the role ``[audit] role``; and this user
-is not a superuser, who could bypass all restrictions. The role has read access only, plus a
-database function that records an export and accepts nothing else, and the right to record who
-looked at documents. Where neither is configured, the account needs a role of ``axis admin``, as for
-every command that shows documents.
+Before any row is read, up to three conditions are checked, depending on the configuration. The
+operating system account must be listed in ``[audit] people``. The database user must have the role
+``[audit] role`` and must not be a superuser, who could bypass all restrictions. The role has read
+access, may call a database function that only records exports, and may write to the access log. If
+neither setting is configured, the account needs an ``axis admin`` role, as for every command that
+shows documents.
 """
 
 from __future__ import annotations
@@ -31,15 +31,15 @@ from axis.trust.roles import Role
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Auditor:
-    """The person who requests an export, and the reason."""
+    """The user who requests an audit export, and the stated reason."""
 
-    who: str  #: the system account, as determined by the operating system
+    who: str  #: the operating system account
     why: str
     user: str  #: database user; empty on SQLite
 
 
 def admit_auditor(connection: sa.Connection, settings: AuditSettings, why: str) -> Auditor:
-    """Return the auditor who runs this process, if account and database user are authorised.
+    """Check that the current account and database user may audit, and return the auditor.
 
     Raises:
         AxisError: ``audit.not-an-auditor``: the account or the database user is not authorised.
@@ -53,13 +53,13 @@ def admit_auditor(connection: sa.Connection, settings: AuditSettings, why: str) 
         raise AxisError("audit.not-an-auditor", who=who, due="[audit] people")
     if not settings.role:
         if not settings.people:
-            order = Order(who=who, role=Role.READER, command="audit", arguments={})
-            demand_role(connection, order)
+            invocation = Order(who=who, role=Role.READER, command="audit", arguments={})
+            demand_role(connection, invocation)
         return Auditor(who=who, why=why, user="")
-    right: Right = right_of(connection, settings.role)
-    if not right.has_role or right.is_superuser:
-        raise AxisError("audit.not-an-auditor", who=right.user, due=settings.role)
-    return Auditor(who=who, why=why, user=right.user)
+    privileges: Right = right_of(connection, settings.role)
+    if not privileges.has_role or privileges.is_superuser:
+        raise AxisError("audit.not-an-auditor", who=privileges.user, due=settings.role)
+    return Auditor(who=who, why=why, user=privileges.user)
 
 
 def export_sealer(settings: Settings) -> Sealer:
@@ -80,12 +80,12 @@ def record(
     facts: Mapping[str, str | int],
     now: datetime,
 ) -> None:
-    """Record in the ledger that an auditor received an export; idempotent.
+    """Record idempotently in the ledger that an auditor received an export.
 
     Args:
         connection: the database.
         sealer: makes the entry.
-        auditor: who received it.
+        auditor: the recipient of the export.
         digest: SHA-256 of the manifest, or of the report.
         facts: further public facts, such as the number of rows.
         now: the current time.

@@ -1,4 +1,4 @@
-"""Tell auditors who looked at a document, and who searched for a name."""
+"""Let auditors query the access log by document, user or search words."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ from axis.store.search import words_of
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Asked:
-    """Which looks are asked for; what is not set matches every look."""
+    """A filter for access log entries, in which unset fields match every entry."""
 
     document: str | None = None  #: a DocumentId, a number/notation or a package id
     who: str | None = None
-    searched: str = ""  #: words that were all in one search
+    searched: str = ""  #: words that must all occur in one search
     since: datetime | None = None
     until: datetime | None = None
 
@@ -42,29 +42,31 @@ def find_readings(
     limit: int,
     now: datetime,
 ) -> list[tuple[Reading, str | None]]:
-    """Return looks, newest first, each with the number of its document; the question is recorded.
+    """Return matching access log entries, newest first, each with its document number.
+
+    The query itself is recorded in the access log.
 
     Args:
         engine: the database, with an auditor's rights.
-        settings: who may ask.
-        asked: which looks.
-        why: the reason for asking.
-        sealer: has the key by which searched words are recognised.
-        limit: at most so many.
+        settings: the accounts and the database role that may query the log.
+        asked: the filter.
+        why: the reason for the query.
+        sealer: returns the sealer whose key identifies search words.
+        limit: the maximum number of entries.
         now: the current time.
 
     Raises:
         AxisError: ``audit.not-an-auditor``: the account or the database user is not authorised.
         AxisError: ``audit.no-reason``: no reason is given.
-        AxisError: ``document.unknown``: nothing goes by the name of the document.
+        AxisError: ``document.unknown``: no document or package has this name.
         AxisError: the key cannot be read.
     """
     words = words_of(asked.searched)
     with transaction(engine) as connection:
         auditor = admit_auditor(connection, settings, why)
     criteria = [name for name in Asked.__slots__ if getattr(asked, name)]
-    look = Look(who=auditor.who, action="audit readings", criteria=criteria, why=why)
-    record_look(engine, None, look, now=now)
+    access = Look(who=auditor.who, action="audit readings", criteria=criteria, why=why)
+    record_look(engine, None, access, now=now)
     with transaction(engine) as connection:
         document = is_of_document(connection, asked.document) if asked.document else None
         found = list_readings(

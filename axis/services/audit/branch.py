@@ -1,7 +1,7 @@
-"""A branch of the directory: an office and all offices below it at one instant. Pure.
+"""Select a branch of the directory: an office and its subordinates at a given time.
 
-The instant determines the offices of the branch. A code is matched only for the time in which one
-of them had it, so that a reassigned code does not include rows of its new office.
+A code matches only for the period in which one of these offices had it, so that a reassigned code
+does not include the rows of its new office.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from axis.ledger.canonical import encode_canonical
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Branch:
-    """The offices and codes of a branch."""
+    """The ids and codes of an office and all its subordinate offices."""
 
     code: str  #: code of the top office
-    as_of: str  #: the instant as given by the user; empty: the start of the export
+    as_of: str  #: the time as given by the user; empty: the start of the export
     office_ids: frozenset[str]
     #: by code: periods ``[start, end)`` in microseconds
     codes: Mapping[str, tuple[tuple[int, int], ...]]
@@ -33,7 +33,7 @@ class Branch:
         return f"{self.code}{named}: {len(self.office_ids)} offices, sha256:{digest}"
 
     def has(self, name: str, at: datetime) -> bool:
-        """Return whether an office id, or a code at an instant, belongs to the branch."""
+        """Return whether an office id, or a code at a given time, belongs to the branch."""
         t = micros(at)
         return name in self.office_ids or any(
             start <= t < end for start, end in self.codes.get(name, ())
@@ -41,19 +41,19 @@ class Branch:
 
 
 def branch_of(directory: Directory, code: str, at: datetime, *, as_of: str = "") -> Branch:
-    """Return the branch under the office that has ``code`` at ``at``.
+    """Return the office that has ``code`` at time ``at``, with all its subordinates.
 
     Raises:
         OfficeUnknownError: no office has the code then.
     """
     head = directory.office_with(code, at)
     office_ids = {head.office_id: None}  # an ordered set
-    waiting = [head.office_id]
-    while waiting:
-        for child_id in directory.children(waiting.pop(), at):
+    stack = [head.office_id]
+    while stack:
+        for child_id in directory.children(stack.pop(), at):
             if child_id not in office_ids:
                 office_ids[child_id] = None
-                waiting.append(child_id)
+                stack.append(child_id)
     codes: dict[str, tuple[tuple[int, int], ...]] = {}
     for office_id in office_ids:
         record = directory.record(office_id)

@@ -8,7 +8,7 @@ I4     the ledger has no gaps, and every entry has its hash
 I5     no checkpoint covers more entries than the ledger has
 I6     states and timestamps are consistent
 I7     every refusal has a reason and a ledger entry; no message stays in a parking queue
-I8     the records of what people changed, and of who looked at documents, are those of the ledger
+I8     the admin actions and the access log match the ledger
 =====  ==========================================================================================
 
 ``axis ledger verify`` verifies the Merkle tree and its signatures.
@@ -94,14 +94,14 @@ CHUNK: Final = 1000
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Finding:
-    """A violation of an invariant."""
+    """A violation of a consistency invariant."""
 
     what: str
-    name: str  #: id of the package, delivery, entry or act, a day, or name of the queue
+    name: str  #: the id of a package, delivery, entry or admin action, a day, or a queue name
 
     @property
     def invariant(self) -> str:
-        """I1 … I7."""
+        """The identifier of the violated invariant, from I1 to I8."""
         return INVARIANTS[self.what]
 
 
@@ -114,7 +114,7 @@ def check(
     queues: Mapping[str, int] | None = None,
     told: Callable[[int], None] = lambda _count: None,
 ) -> Iterator[Finding]:
-    """Yield all violations of the invariants.
+    """Check the database, bodies, queues and ledger, and yield each invariant violation.
 
     Args:
         engine: the database.
@@ -122,19 +122,19 @@ def check(
         sealer: calculates the expected ids of ledger entries.
         deep: read every body and check its digest, not only its size.
         queues: number of messages in queues that should be empty, by kind of finding.
-        told: called with the number of packages checked.
+        told: a progress callback that receives the number of packages checked.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
     for name in _FROM_RECORDS:
         with transaction(engine) as connection:
-            wrong = contradictions(connection, name)
-        yield from (Finding(what=name, name=str(record_id)) for record_id in wrong)
+            record_ids = contradictions(connection, name)
+        yield from (Finding(what=name, name=str(record_id)) for record_id in record_ids)
     yield from _packages(engine, bodies, sealer, deep=deep, told=told)
     yield from _parts(engine, bodies, deep=deep)
     yield from _ledger(engine)
-    yield from (Finding(what=what, name=str(act)) for what, act in changed_acts(engine))
+    yield from (Finding(what=what, name=str(action_id)) for what, action_id in changed_acts(engine))
     yield from (Finding(what="readings-changed", name=str(day)) for day in changed_days(engine))
     for what, count in (queues or {}).items():
         if count:
@@ -213,19 +213,19 @@ def _body(
 
 
 def _parts(engine: sa.Engine, bodies: Bodies, *, deep: bool) -> Iterator[Finding]:
-    """Check the separately uploaded attachments; with ``deep``, also their digests."""
+    """Check the sizes of detached attachments and, with ``deep``, their digests."""
     last: tuple[UUID, str] | None = None
     while True:
         with transaction(engine) as connection:
-            parts = package_parts_after(connection, last, limit=CHUNK)
-        if not parts:
+            attachments = package_parts_after(connection, last, limit=CHUNK)
+        if not attachments:
             return
-        last = (parts[-1].package_id, parts[-1].content_id)
-        for part in parts:
-            name = f"{part.package_id} cid:{part.content_id}"
+        last = (attachments[-1].package_id, attachments[-1].content_id)
+        for attachment in attachments:
+            name = f"{attachment.package_id} cid:{attachment.content_id}"
             try:
-                size = bodies.check(part.digest) if deep else bodies.size_of(part.digest)
-                if size != part.size_bytes:
+                size = bodies.check(attachment.digest) if deep else bodies.size_of(attachment.digest)
+                if size != attachment.size_bytes:
                     yield Finding(what="part-corrupt", name=name)
             except BodyMissingError:
                 yield Finding(what="part-missing", name=name)

@@ -1,4 +1,7 @@
-"""Export rows in parts: constant memory, resumable, signed, and recorded in the ledger."""
+"""Export ledger entries to signed part files, resumably and in constant memory.
+
+Each export is recorded in the ledger.
+"""
 
 from __future__ import annotations
 
@@ -63,12 +66,12 @@ class _Order:
     def identity(self) -> str:
         """A hex digest of the parameters, to recognise an interrupted export."""
         choice = _describe(self.choice)
-        said = [self.log, self.size, self.root.hex(), choice, self.format, self.part_rows]
-        return hashlib.sha256(encode_canonical(said)).hexdigest()
+        fields = [self.log, self.size, self.root.hex(), choice, self.format, self.part_rows]
+        return hashlib.sha256(encode_canonical(fields)).hexdigest()
 
 
 class Export(NamedTuple):
-    """A finished export."""
+    """The manifest and verifier key of a finished audit export."""
 
     manifest: Manifest
     key: VerifierKey  #: verifies the manifest
@@ -90,21 +93,21 @@ def export_rows(
     as_of: str = "",
     progress: Callable[[int, int], None] = lambda done, size: None,
 ) -> Export:
-    """Export rows of what is signed for the auditor who runs this process, and record it.
+    """Export signed ledger entries for the current auditor, and record the export.
 
     Args:
         engine: the database, with an auditor's rights.
-        settings: of the installation.
+        settings: the settings of the installation.
         folder: an empty folder, or one with an interrupted run of the same export.
         choice: the rows to export.
         why: the reason, for the ledger.
         form: a key of ``WRITERS``.
         now: the current time.
         log: year of the log; default: the newest.
-        part_rows: most rows in a file.
-        branch: code of an office, to choose the rows of this office and of all below it.
-        branch_at: the instant at which offices belong to the branch; default: ``now``.
-        as_of: this instant as the auditor gave it.
+        part_rows: the maximum number of rows per file.
+        branch: an office code, to select the rows of that office and its subordinates.
+        branch_at: the time at which membership of the branch is determined; default: ``now``.
+        as_of: that time as the auditor typed it.
         progress: called with the number of processed entries and the total.
 
     Raises:
@@ -116,7 +119,7 @@ def export_rows(
         AxisError: ``ledger.entry-malformed``: a stored entry was modified.
         AxisError: a key cannot be used.
     """
-    # 1. Admit and record the auditor before anything is read, and choose what to export.
+    # 1. Authorise the auditor and log the access before reading anything, and select the rows.
     with transaction(engine) as connection:
         auditor = admit_auditor(connection, settings.audit, why)
         year = choose_log(connection, log)
@@ -124,15 +127,15 @@ def export_rows(
             offices = branch_of(load_directory(connection), branch, branch_at or now, as_of=as_of)
             choice = replace(choice, branch=offices)
         checkpoint = signed_checkpoint(connection, year)
-    look = Look(
+    access = Look(
         who=auditor.who,
         action="audit export",
         text=choice.document or "",
         criteria=sorted(_describe(choice)),
         why=why,
     )
-    record_look(engine, None, look, now=now)
-    order = _Order(
+    record_look(engine, None, access, now=now)
+    parameters = _Order(
         log=year,
         size=checkpoint.size,
         root=checkpoint.root,
@@ -143,17 +146,17 @@ def export_rows(
     signer, sealer = export_signer(settings, year), export_sealer(settings)
     # 2. Resume an interrupted run of the same export; complete parts are kept.
     folder.mkdir(parents=True, exist_ok=True)
-    files = _resume(folder, order)
+    files = _resume(folder, parameters)
     # 3. Write the parts; after a crash, the last, incomplete part is written again.
-    _write_parts(engine, order, folder, files, progress)
-    # 4. The manifest, signed.
+    _write_parts(engine, parameters, folder, files, progress)
+    # 4. Write and sign the manifest.
     manifest = Manifest(
         kind=KIND,
         origin=signer.verifier.name.removesuffix("/export"),
-        size=order.size,
-        root=order.root.hex(),
-        choice=_describe(order.choice),
-        format=order.format,
+        size=parameters.size,
+        root=parameters.root.hex(),
+        choice=_describe(parameters.choice),
+        format=parameters.format,
         rows=sum(file.rows for file in files),
         files=files,
     )
@@ -162,33 +165,33 @@ def export_rows(
     with transaction(engine) as connection:
         facts = {"rows": manifest.rows}
         record(connection, sealer, auditor, digest=digest, facts=facts, now=now)
-    # Only now: if recording fails, the export can be repeated with its existing parts.
+    # Delete this last, so that if recording fails, a retry can reuse the existing part files.
     (folder / _PROGRESS).unlink(missing_ok=True)
     return Export(manifest, signer.verifier)
 
 
 def _write_parts(
     engine: sa.Engine,
-    order: _Order,
+    parameters: _Order,
     folder: Path,
     files: list[PartFile],
     progress: Callable[[int, int], None],
 ) -> None:
-    """Write the parts that follow ``files``, and append each one to it when complete."""
+    """Write the remaining part files of an export, appending each to ``files`` when done."""
     start = files[-1].until if files else 0
-    source = _selected_rows(engine, order, start, progress)
-    while start < order.size:
-        name = f"part-{len(files):05}.{order.format}"
-        looked = _CountedRows(islice(source, order.part_rows))
-        WRITERS[order.format](folder / f".{name}", looked)
-        if not looked.count and files:
+    source = _selected_rows(engine, parameters, start, progress)
+    while start < parameters.size:
+        name = f"part-{len(files):05}.{parameters.format}"
+        counter = _CountedRows(islice(source, parameters.part_rows))
+        WRITERS[parameters.format](folder / f".{name}", counter)
+        if not counter.count and files:
             (folder / f".{name}").unlink()
             return
-        start = looked.last + 1 if looked.count == order.part_rows else order.size
+        start = counter.last + 1 if counter.count == parameters.part_rows else parameters.size
         (folder / f".{name}").replace(folder / name)
         digest = digest_of(folder / name)
-        files.append(PartFile(name=name, rows=looked.count, sha256=digest, until=start))
-        state = _Progress(identity=order.identity, files=files)
+        files.append(PartFile(name=name, rows=counter.count, sha256=digest, until=start))
+        state = _Progress(identity=parameters.identity, files=files)
         write_durably(folder / _PROGRESS, msgspec.json.encode(state))
 
 
@@ -208,18 +211,18 @@ class _CountedRows:
 
 
 def _selected_rows(
-    engine: sa.Engine, order: _Order, start: int, progress: Callable[[int, int], None]
+    engine: sa.Engine, parameters: _Order, start: int, progress: Callable[[int, int], None]
 ) -> Iterator[Row]:
-    for low in range(start, order.size, _CHUNK):
-        stop = min(low + _CHUNK, order.size)
+    for low in range(start, parameters.size, _CHUNK):
+        stop = min(low + _CHUNK, parameters.size)
         with transaction(engine) as connection:
-            entries = entries_in_bulk(connection, order.log, low, stop)
+            entries = entries_in_bulk(connection, parameters.log, low, stop)
             contexts = contexts_of(connection, {entry.package_id for entry in entries})
         for entry in entries:
             row = make_row(entry, _context(contexts, entry))
-            if order.choice.wants(row):
+            if parameters.choice.wants(row):
                 yield row
-        progress(stop, order.size)
+        progress(stop, parameters.size)
 
 
 def _context(contexts: dict[object, Context], entry: LoggedEntry) -> Context:
@@ -227,14 +230,14 @@ def _context(contexts: dict[object, Context], entry: LoggedEntry) -> Context:
     return context or Context()
 
 
-def _resume(folder: Path, order: _Order) -> list[PartFile]:
+def _resume(folder: Path, parameters: _Order) -> list[PartFile]:
     path = folder / _PROGRESS
     if not path.exists():
         if any(folder.glob("part-*")):
             raise AxisError("audit.other-export", folder=str(folder))
         return []
     progress = msgspec.json.decode(path.read_bytes(), type=ready(_Progress))
-    if progress.identity != order.identity:
+    if progress.identity != parameters.identity:
         raise AxisError("audit.other-export", folder=str(folder))
     return progress.files
 

@@ -45,8 +45,8 @@ def write_parquet(path: Path, rows: Iterable[Row]) -> None:
     def batches() -> Iterator[RecordBatch]:
         source = iter(rows)
         try:
-            while part := list(islice(source, _AT_ONCE)):
-                columns = [Array([row[name] for row in part], types[name]) for name in COLUMNS]
+            while batch := list(islice(source, _AT_ONCE)):
+                columns = [Array([row[name] for row in batch], types[name]) for name in COLUMNS]
                 yield RecordBatch.from_arrays(columns, schema=schema)
         except BaseException as error:
             failures.append(error)
@@ -56,7 +56,7 @@ def write_parquet(path: Path, rows: Iterable[Row]) -> None:
     try:
         write(reader, path, compression="zstd(1)", max_row_group_size=_AT_ONCE)
     except Exception:
-        if failures:  # the library wraps what the rows raise, even an interrupt by the user
+        if failures:  # the library wraps exceptions from the row iterator, even KeyboardInterrupt
             raise failures[0] from None
         raise
 

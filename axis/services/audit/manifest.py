@@ -1,4 +1,4 @@
-"""The manifest of an export: counts and digests of its files, with a signed note."""
+"""Sign and verify the manifest of an export, which lists its files and their digests."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _NOTE: Final = "manifest.note"
 
 
 class PartFile(msgspec.Struct, frozen=True):
-    """One file of an export."""
+    """The name, row count and digest of one file of an audit export."""
 
     name: str
     rows: int
@@ -33,7 +33,7 @@ class PartFile(msgspec.Struct, frozen=True):
 
 
 class Manifest(msgspec.Struct, frozen=True):
-    """The content of an export."""
+    """The manifest of an audit export, listing its checkpoint, filter and files."""
 
     kind: str
     origin: str
@@ -46,7 +46,7 @@ class Manifest(msgspec.Struct, frozen=True):
 
 
 def export_signer(settings: Settings, log: int) -> NoteSigner:
-    """Return the signer for a log's manifests: the key for exports if set, else the notary's.
+    """Return the signer of export manifests, using the export key or else the notary's.
 
     Raises:
         AxisError: the key cannot be used.
@@ -58,7 +58,7 @@ def export_signer(settings: Settings, log: int) -> NoteSigner:
 
 
 def sign_manifest(folder: Path, manifest: Manifest, signer: NoteSigner) -> bytes:
-    """Write a manifest and its signed note; return the manifest's SHA-256 (32 bytes)."""
+    """Write an export manifest and its signed note, and return the manifest's SHA-256."""
     content = encode_canonical(manifest)
     write_durably(folder / _MANIFEST, content)
     digest = hashlib.sha256(content).digest()

@@ -1,4 +1,4 @@
-"""Make the auditors' report of a period, and record in the ledger who received it."""
+"""Create the audit report for a period, and record its recipient in the ledger."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from axis.store.audit_statistics import figures, midnight
 from axis.store.checkpoints import last_checkpoint, last_cosigned, last_timestamp
 from axis.store.engine import transaction
 
-#: What is said about the ledger, in the order of the values.
+#: The labels of the ledger statistics, in the order of their values.
 _LEDGER: Final[Mapping[Lang, Sequence[str]]] = {
     "vi": (
         "Năm",
@@ -45,9 +45,9 @@ def make_report(
     log: int | None = None,
     lang: Lang = "vi",
 ) -> bytes:
-    """Return the report of the days from ``begin`` to ``end`` as ``html``, ``pdf`` or ``xlsx``.
+    """Return the audit report from ``begin`` to ``end`` as HTML, PDF or XLSX.
 
-    It also says how much of a log is signed; default: of the newest log.
+    The report also states how much of a log is signed. The default is the newest log.
 
     Raises:
         AxisError: ``audit.not-an-auditor``: the account or the database user is not authorised.

@@ -1,4 +1,4 @@
-"""A report for auditors as a single HTML file without scripts or external resources. Pure."""
+"""Render the audit report as a single HTML file without scripts or external resources."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _HEIGHT: Final = 160
 
 
 class Section(NamedTuple):
-    """A section of the report, independent of the file format."""
+    """A section of the audit report, independent of the file format."""
 
     title: str
     rows: Sequence[tuple[str, object]]  #: rows whose value is None are omitted
@@ -35,74 +35,74 @@ class Section(NamedTuple):
 
 
 def heading(lang: Lang = "vi") -> str:
-    """Return the heading of the report."""
+    """Return the heading of the audit report."""
     if lang == "vi":
         return "Báo cáo kiểm toán trục liên thông văn bản"
     return "Audit report of the document interconnection axis"
 
 
 def period(begin: date, end: date, lang: Lang = "vi") -> str:
-    """Return the line with the reported period."""
+    """Return the line of the audit report that states its period."""
     if lang == "vi":
         return f"Từ {begin:%d/%m/%Y} đến {end:%d/%m/%Y} (giờ Việt Nam)."
     return f"From {begin:%d/%m/%Y} to {end:%d/%m/%Y} (time of Vietnam)."
 
 
 def legend(days: Mapping[date, tuple[int, int]], lang: Lang = "vi") -> str:
-    """Return the legend of the plot."""
-    most = max(sum(pair) for pair in days.values())
+    """Return the legend of the chart of packages per day."""
+    peak = max(sum(pair) for pair in days.values())
     if lang == "vi":
-        return f"Số gói tin mỗi ngày: chấp nhận (xanh), từ chối (đỏ); cao nhất {most}"
-    return f"Packages each day: accepted (blue), refused (red); at most {most}"
+        return f"Số gói tin mỗi ngày: chấp nhận (xanh), từ chối (đỏ); cao nhất {peak}"
+    return f"Packages each day: accepted (blue), refused (red); at most {peak}"
 
 
 def none(lang: Lang) -> str:
-    """Return what stands in an empty section."""
+    """Return the placeholder text for an empty report section."""
     return "Không có." if lang == "vi" else "None."
 
 
 def sections(
-    figures: Figures, ledger: Mapping[str, str | int | None], lang: Lang = "vi"
+    statistics: Figures, ledger: Mapping[str, str | int | None], lang: Lang = "vi"
 ) -> list[Section]:
     """Return the sections of the report, in the reader's language."""
 
     def say(vi: str, en: str) -> str:
         return vi if lang == "vi" else en
 
-    accepted = sum(pair[0] for pair in figures.days.values())
-    refused = sum(pair[1] for pair in figures.days.values())
+    accepted = sum(pair[0] for pair in statistics.days.values())
+    refused = sum(pair[1] for pair in statistics.days.values())
     packages = [
         (say("Chấp nhận", "Accepted"), accepted),
         (say("Từ chối", "Refused"), refused),
     ]
     due = [
-        (say("Đúng hạn", "In time"), figures.due_kept),
-        (say("Quá hạn", "Late"), figures.due_missed),
+        (say("Đúng hạn", "In time"), statistics.due_kept),
+        (say("Quá hạn", "Late"), statistics.due_missed),
     ]
     return [
         Section(say("Sổ cái", "Ledger"), list(ledger.items())),
-        Section(say("Gói tin", "Packages"), packages, figures.days),
-        Section(say("Lý do từ chối", "Why packages were refused"), _refusals(figures, lang)),
+        Section(say("Gói tin", "Packages"), packages, statistics.days),
+        Section(say("Lý do từ chối", "Why packages were refused"), _refusals(statistics, lang)),
         Section(say("Thời hạn xử lý", "Deadlines"), due),
         Section(
             say("Lượt gửi theo trạng thái", "Deliveries by state"),
-            [(_state(name, lang), count) for name, count in figures.deliveries.items()],
+            [(_state(name, lang), count) for name, count in statistics.deliveries.items()],
         ),
         Section(
             say("Lượt gửi bị giữ, theo lý do", "Deliveries that were stopped, by cause"),
             [
                 (CAUSES[name].of(lang) if name in CAUSES else name, count)
-                for name, count in figures.held.items()
+                for name, count in statistics.held.items()
             ],
         ),
         Section(
             say("Chữ ký yếu được chấp nhận theo ngoại lệ", "Weak signatures accepted by exception"),
-            [(_WEAK.get(name, (name, name))[lang == "en"], n) for name, n in figures.weak.items()],
+            [(_WEAK.get(name, (name, name))[lang == "en"], n) for name, n in statistics.weak.items()],
         ),
     ]
 
 
-#: What is weak about signatures that were accepted.
+#: The labels of the weaknesses of accepted signatures.
 _WEAK: Final[Mapping[str, tuple[str, str]]] = {
     Weakness.SHA1: ("chữ ký dùng SHA-1", "signed with SHA-1"),
     Weakness.UNSIGNED: ("không ký", "not signed"),
@@ -110,10 +110,10 @@ _WEAK: Final[Mapping[str, tuple[str, str]]] = {
 }
 
 
-def _refusals(figures: Figures, lang: Lang) -> list[tuple[str, object]]:
-    """Return the reasons in words, with the code by which the manual lists them."""
+def _refusals(statistics: Figures, lang: Lang) -> list[tuple[str, object]]:
+    """Return the count of each refusal reason, labelled with its title and error code."""
     rows: list[tuple[str, object]] = []
-    for code, count in figures.refusals.items():
+    for code, count in statistics.refusals.items():
         title = Refusal(code=code, fault=Fault.INPUT).title(lang)
         rows.append((code if title == code else f"{title} ({code})", count))
     return rows
@@ -126,21 +126,21 @@ def _state(name: str, lang: Lang) -> str:
 
 
 def write_report(
-    figures: Figures,
+    statistics: Figures,
     *,
     begin: date,
     end: date,
     ledger: Mapping[str, str | int | None],
     lang: Lang = "vi",
 ) -> str:
-    """Return the report for the days from ``begin`` to ``end`` (both included)."""
+    """Render the audit report as HTML for the days from ``begin`` to ``end`` inclusive."""
     parts = [
         f"<!doctype html><html lang='{lang}'><head><meta charset='utf-8'>",
         f"<title>{heading(lang)} {begin} – {end}</title><style>{_STYLE}</style></head><body>",
         f"<h1>{heading(lang)}</h1>",
         f"<p>{period(begin, end, lang)}</p>",
     ]
-    for section in sections(figures, ledger, lang):
+    for section in sections(statistics, ledger, lang):
         table = _table(section.rows) or f"<p>{none(lang)}</p>"
         parts += [f"<h2>{section.title}</h2>", table, _plot(section.days, lang)]
     parts.append("</body></html>")
@@ -160,11 +160,11 @@ def _plot(days: Mapping[date, tuple[int, int]], lang: Lang) -> str:
     """Draw accepted and refused packages of each day as stacked bars."""
     if not days:
         return ""
-    most = max(sum(pair) for pair in days.values()) or 1
+    peak = max(sum(pair) for pair in days.values()) or 1
     bars = []
-    for place, (day, (accepted, refused)) in enumerate(days.items()):
-        x = place * _BAR
-        good, bad = accepted * _HEIGHT / most, refused * _HEIGHT / most
+    for index, (day, (accepted, refused)) in enumerate(days.items()):
+        x = index * _BAR
+        good, bad = accepted * _HEIGHT / peak, refused * _HEIGHT / peak
         title = f"<title>{day:%d/%m/%Y}: {accepted} / {refused}</title>"
         bars.append(
             f"<g>{title}<rect x='{x}' y='{_HEIGHT - good:.1f}' width='{_BAR - 3}'"

@@ -1,4 +1,4 @@
-"""The report for auditors as a PDF file. Pure, except for reading the fonts."""
+"""Render the audit report as a PDF file."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ _TITLE_PT, _SECTION_PT, _TEXT_PT, _DAY_PT = 16, 12, 9, 7
 _LINE_MM: Final = 5.0
 _PLOT_MM: Final = 40.0
 _WIDEST_BAR_MM: Final = 12.0
-#: A date below the plot needs so much room.
+#: The width of a date label below the chart.
 _DATE_MM: Final = 11.0
-#: Widths of name and value: for numbers, and for digests.
+#: The widths of the name and value columns, in tables of numbers and in tables of digests.
 _NUMBERS: Final = (150, 20)
 _DIGESTS: Final = (52, 118)
 
 
 def write_pdf(
-    figures: Figures,
+    statistics: Figures,
     *,
     begin: date,
     end: date,
@@ -33,14 +33,14 @@ def write_pdf(
     made_at: datetime,
     lang: Lang = "vi",
 ) -> bytes:
-    """Return the report for the days from ``begin`` to ``end`` (both included)."""
+    """Render the audit report as PDF for the days from ``begin`` to ``end`` inclusive."""
     from axis.formats.pdf import ReportPdf
 
     title = f"{heading(lang)} {begin:%d/%m/%Y} – {end:%d/%m/%Y}"
     pdf = ReportPdf(title, lang=lang, made_at=made_at, margin_mm=20)
     pdf.paragraph(heading(lang), _TITLE_PT, bold=True)
     pdf.paragraph(period(begin, end, lang), _TEXT_PT)
-    for section in sections(figures, ledger, lang):
+    for section in sections(statistics, ledger, lang):
         _section(pdf, section, lang)
     return bytes(pdf.output())
 
@@ -82,20 +82,20 @@ def _plot(pdf: ReportPdf, days: Mapping[date, tuple[int, int]], lang: Lang) -> N
 
     if pdf.will_page_break(_PLOT_MM + 4 * _LINE_MM):
         pdf.add_page()
-    most = max(sum(pair) for pair in days.values()) or 1
+    peak = max(sum(pair) for pair in days.values()) or 1
     step = min(pdf.epw / len(days), _WIDEST_BAR_MM)
-    each = max(1, round(_DATE_MM / step))
-    foot = pdf.get_y() + _LINE_MM + _PLOT_MM
-    for place, (day, (accepted, refused)) in enumerate(days.items()):
-        x, top = pdf.l_margin + place * step, foot
+    label_interval = max(1, round(_DATE_MM / step))
+    baseline = pdf.get_y() + _LINE_MM + _PLOT_MM
+    for index, (day, (accepted, refused)) in enumerate(days.items()):
+        x, top = pdf.l_margin + index * step, baseline
         for count, colour in ((accepted, BLUE), (refused, RED)):
-            height = count * _PLOT_MM / most
+            height = count * _PLOT_MM / peak
             top -= height
             if count:
                 pdf.bar(x, top, step * 0.85, height, colour)
-        if place % each == 0:
+        if index % label_interval == 0:
             pdf.set_font(FONT, size=_DAY_PT)
-            pdf.set_xy(x - pdf.c_margin, foot + 0.5)
+            pdf.set_xy(x - pdf.c_margin, baseline + 0.5)
             pdf.cell(_DATE_MM, _LINE_MM, f"{day:%d/%m}")
-    pdf.set_xy(pdf.l_margin, foot + _LINE_MM + 1)
+    pdf.set_xy(pdf.l_margin, baseline + _LINE_MM + 1)
     pdf.paragraph(legend(days, lang), _TEXT_PT)

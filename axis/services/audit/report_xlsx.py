@@ -1,4 +1,4 @@
-"""The report for auditors as a workbook: the figures, and a chart of the days. Pure."""
+"""Render the audit report as an Excel workbook with statistics and a daily chart."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from axis.store.audit_statistics import Figures
 
 
 def write_xlsx(
-    figures: Figures,
+    statistics: Figures,
     *,
     begin: date,
     end: date,
@@ -21,11 +21,11 @@ def write_xlsx(
     made_at: datetime,
     lang: Lang = "vi",
 ) -> bytes:
-    """Return the report for the days from ``begin`` to ``end`` (both included)."""
+    """Render the audit report as XLSX for the days from ``begin`` to ``end`` inclusive."""
     vi = lang == "vi"
     rows = [
         (section.title, name, value)
-        for section in sections(figures, ledger, lang)
+        for section in sections(statistics, ledger, lang)
         for name, value in section.rows
         if value is not None
     ]
@@ -44,10 +44,10 @@ def write_xlsx(
             book,
             name,
             ["Ngày", "Chấp nhận", "Từ chối"] if vi else ["Day", "Accepted", "Refused"],
-            [(f"{day:%d/%m/%Y}", *pair) for day, pair in figures.days.items()],
+            [(f"{day:%d/%m/%Y}", *pair) for day, pair in statistics.days.items()],
         )
-        if figures.days:
+        if statistics.days:
             add_columns_chart(
-                book, days, name, rows=len(figures.days), colours=("#2F6FAB", "#B3261E")
+                book, days, name, rows=len(statistics.days), colours=("#2F6FAB", "#B3261E")
             )
     return file.getvalue()

@@ -1,4 +1,4 @@
-"""A row of an export: one ledger entry with its committed values and its log index. Pure."""
+"""Build and filter export rows, each a ledger entry with its values and log index."""
 
 from __future__ import annotations
 
@@ -43,11 +43,11 @@ Row = dict[str, str | int | None]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Choice:
-    """The filter of an export; fields that are not set match every row."""
+    """The filter of an audit export, in which unset fields match every row."""
 
     #: matches the sender, the addressee or the receiving office
     offices: frozenset[str] = frozenset()
-    branch: Branch | None = None  #: likewise; if offices are given too, one match is enough
+    branch: Branch | None = None  #: matches like ``offices``; either match is enough
     begin: date | None = None  #: first day, in Vietnam's time
     end: date | None = None  #: last day, in Vietnam's time
     document: str | None = None  #: DocumentId or number/notation
@@ -78,7 +78,7 @@ class Choice:
 
 
 def make_row(entry: LoggedEntry, context: Context) -> Row:
-    """Return the row of an entry that has its log index.
+    """Build the export row of a ledger entry that has been assigned a log index.
 
     Raises:
         AxisError: ``ledger.entry-malformed``: the stored entry was modified.

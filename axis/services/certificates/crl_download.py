@@ -28,7 +28,7 @@ from axis.errors import AxisError, Refusal
 from axis.services.installation.http import refusals_closed
 from axis.trust.material import read_crl
 
-SIZE_BYTES: Final = 64 * 1024 * 1024  #: most bytes of a list
+SIZE_BYTES: Final = 64 * 1024 * 1024  #: the maximum size of a CRL
 TIMEOUT_S: Final = 30.0
 _MAX_REDIRECTS: Final = 5
 _REDIRECTS: Final = frozenset({301, 302, 303, 307, 308})
@@ -45,7 +45,7 @@ class HostUnreachableError(DownloadFailedError):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Fetched:
-    """The result of one download."""
+    """The result of downloading one certificate revocation list."""
 
     url: str
     outcome: Literal["taken", "unchanged", "failed"]
@@ -54,30 +54,30 @@ class Fetched:
 
 
 def fetch_lists(urls: Iterable[str], folder: Path, *, now: datetime) -> Iterator[Fetched]:
-    """Download each list into the folder; after a failure the current list stays in place."""
+    """Download each CRL into a folder, keeping the current file if a download fails."""
     folder.mkdir(parents=True, exist_ok=True)
     configured = tuple(urls)
     hosts = collect_hosts(configured)
     for url in configured:
         try:
             crl = download_crl(url, hosts, now=now)
-            taken = _save_crl(url, crl, folder / name_crl_file(url))
+            is_saved = _save_crl(url, crl, folder / name_crl_file(url))
         except AxisError as error:
             yield Fetched(url=url, outcome="failed", refusal=error.refusal)
             continue
-        outcome: Literal["taken", "unchanged"] = "taken" if taken else "unchanged"
+        outcome: Literal["taken", "unchanged"] = "taken" if is_saved else "unchanged"
         yield Fetched(url=url, outcome=outcome, next_update=crl.next_update_utc)
 
 
 def name_crl_file(url: str) -> str:
-    """Return the name of the file in which :func:`fetch_lists` saves the list of a URL."""
+    """Return the file name under which :func:`fetch_lists` saves the CRL of a URL."""
     return f"{hashlib.sha256(url.encode()).hexdigest()[:16]}.crl"
 
 
 def download_crl(
     url: str, hosts: Collection[str], *, now: datetime
 ) -> x509.CertificateRevocationList:
-    """Return the CRL at a URL; its signature is not verified.
+    """Download and parse the CRL at a URL, without verifying its signature.
 
     Raises:
         AxisError: ``certificate.list-not-fetched``: the download failed or is not a current CRL.
@@ -97,7 +97,7 @@ def download_crl(
 def check_replacement(
     url: str, new: x509.CertificateRevocationList, old: x509.CertificateRevocationList
 ) -> None:
-    """Return normally if a downloaded list may replace the current one.
+    """Check that a downloaded CRL may replace the current CRL.
 
     Raises:
         AxisError: ``certificate.list-not-fetched``: it has another issuer, or is older.
@@ -109,12 +109,12 @@ def check_replacement(
 
 
 def reject_crl(url: str, reason: str) -> AxisError:
-    """Return the error for a list that was not stored."""
+    """Build the error for a CRL that could not be downloaded or stored."""
     return AxisError("certificate.list-not-fetched", url=url, reason=reason)
 
 
 def _save_crl(url: str, crl: x509.CertificateRevocationList, target: Path) -> bool:
-    """Replace the current list; return False if the new one is identical."""
+    """Replace the stored CRL, and return False if the new CRL is identical."""
     old = None
     with suppress(OSError, AxisError):  # a missing or damaged file is replaced
         old = read_crl(target.read_bytes(), source=str(target))
@@ -124,16 +124,16 @@ def _save_crl(url: str, crl: x509.CertificateRevocationList, target: Path) -> bo
                 return False
             check_replacement(url, crl, old)
         # Atomic: readers see either the old list or the new one.
-        part = target.with_suffix(".part")
-        part.write_bytes(crl.public_bytes(Encoding.DER))
-        part.replace(target)
+        temporary = target.with_suffix(".part")
+        temporary.write_bytes(crl.public_bytes(Encoding.DER))
+        temporary.replace(target)
     except (OSError, ValueError) as error:
         raise reject_crl(url, f"it cannot be saved: {error}") from error
     return True
 
 
 def collect_hosts(urls: Iterable[str]) -> frozenset[str]:
-    """Return the host names of URLs; an invalid URL has none."""
+    """Return the host names of the given URLs, ignoring invalid URLs."""
     hosts = set()
     for url in urls:
         with suppress(ValueError):
@@ -206,7 +206,7 @@ def _read_body(response: http.client.HTTPResponse, max_bytes: int, total_s: floa
 
 
 class NoRedirects(urllib.request.HTTPRedirectHandler):
-    """Raise redirects as errors, so that the caller decides whether to follow them."""
+    """A redirect handler that raises an error, so that the caller can check the target."""
 
     def redirect_request(
         self,

@@ -1,4 +1,4 @@
-"""Find certificates in files, folders, bundles and lists, and register all that can be used.
+"""Find certificates in files, folders, bundles and lists, and register the usable ones.
 
 A list is a table with the column ``file``, relative to the list's own folder, and ``office``.
 """
@@ -22,7 +22,7 @@ from axis.services.certificates.registry import register_certificate
 from axis.services.offices.queries import current_directory
 from axis.trust.certificates import Certificate, read_each
 
-#: Endings of files with certificates; a folder may contain others, such as keys.
+#: Extensions of certificate files. A folder may contain other files, such as keys.
 _CERTIFICATES: Final = frozenset(
     {".pem", ".crt", ".cer", ".der", ".p7b", ".p7c", ".spc", ".p12", ".pfx"}
 )
@@ -35,7 +35,7 @@ _COLUMNS: Final = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FoundCertificate:
-    """A certificate in a file, or why it cannot be read; and the office that it shall sign for."""
+    """A certificate or read error from a file, with the office that it is meant for."""
 
     file: str
     certificate: Certificate | AxisError
@@ -44,23 +44,23 @@ class FoundCertificate:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RegisteredFile:
-    """What became of a certificate."""
+    """The outcome of registering one certificate from a file."""
 
     found: FoundCertificate
     is_new: bool = False  #: it was not registered before
-    is_bound: bool = False  #: it may newly sign for the office
+    is_bound: bool = False  #: it was newly bound to the office
     error: AxisError | None = None  #: why it was not registered
 
 
 def find_certificates(
     paths: Sequence[Path], *, office: str | None, password: bytes | None
 ) -> list[FoundCertificate]:
-    """Return the certificates of files, folders and lists, without those of authorities.
+    """Return the certificates in files, folders and lists, except CA certificates.
 
     Args:
-        paths: what to look at.
-        office: the code of the office of those for which a list names none.
-        password: of P12 files.
+        paths: the files, folders and lists to search.
+        office: the default office code, used where a list names none.
+        password: the password of P12 files.
 
     Raises:
         TableRefusedError: a list cannot be read.
@@ -85,7 +85,7 @@ def register_certificates(
     valid_to: datetime | None,
     now: datetime,
 ) -> Iterator[RegisteredFile]:
-    """Register certificates one by one; what is wrong with one does not stop the others.
+    """Register certificates one by one, continuing after an invalid certificate.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -126,32 +126,32 @@ def _files(path: Path, office: str | None) -> Iterator[tuple[Path | AxisError, s
         )
         if problems:
             raise TableRefusedError.of(problems.sorted(), source=path.name)
-        beside: dict[str, list[Path]] = {}
+        files_by_name: dict[str, list[Path]] = {}
         for line in table.lines:
             code = line.cells.get("office") or office
             if line.cells["file"]:
-                yield _named(path.parent, line.cells["file"], beside), code
+                yield _named(path.parent, line.cells["file"], files_by_name), code
             else:
                 place = line.place("file")
                 yield AxisError("directory.missing-value", place=place, column="file"), code
 
 
-def _named(folder: Path, written: str, beside: dict[str, list[Path]]) -> Path | AxisError:
-    """Return the file that a list names, as a path or with a name that people take for the same.
+def _named(folder: Path, filename: str, files_by_name: dict[str, list[Path]]) -> Path | AxisError:
+    """Resolve a file name in a certificate list, by exact path or by a tolerant match.
 
     Args:
-        folder: of the list.
-        written: the name; letter case and marks do not count, the ending may be missing.
-        beside: the files of the folder by their names, which are read when they are needed.
+        folder: the folder of the list.
+        filename: the file name; case and diacritics are ignored, and the extension is optional.
+        files_by_name: a cache of the folder's files by normalised name, filled on first use.
     """
-    path = folder / written.replace("\\", "/")
+    path = folder / filename.replace("\\", "/")
     if path.exists():
         return path
-    for file in [] if beside else folder.iterdir():
+    for file in [] if files_by_name else folder.iterdir():
         if file.suffix.lower() in _CERTIFICATES:
             for name in {fold(file.name), fold(file.stem)}:
-                beside.setdefault(name, []).append(file)
-    found = beside.get(fold(path.name), [])
+                files_by_name.setdefault(name, []).append(file)
+    found = files_by_name.get(fold(path.name), [])
     if len(found) == 1:
         return found[0]
     return AxisError("certificate.no-file", file=path.name, folder=str(folder))

@@ -36,32 +36,32 @@ from axis.trust.links import Link, link_of
 from axis.trust.material import Material
 from axis.trust.ocsp import GoodUntil, OcspAnswer, OcspAnswers, VerifiedResponse, read_answers
 
-SIZE_BYTES: Final = 64 * 1024  #: most bytes of a response
+SIZE_BYTES: Final = 64 * 1024  #: the maximum size of a response
 TIMEOUT_S: Final = 15.0
-SKEW: Final = timedelta(minutes=5)  #: seconds that a responder's clock may be ahead of ours
+SKEW: Final = timedelta(minutes=5)  #: how far a responder's clock may be ahead of ours
 _MEDIA_TYPE: Final = "application/ocsp-request"
 _MAX_FAILURES: Final = 3  #: a responder that is unreachable this often in a row is skipped
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answered:
-    """The result of the query about one certificate."""
+    """The result of an OCSP query for one certificate."""
 
     sha256: bytes  #: SHA-256 of the certificate
     subject: str
     outcome: Literal["good", "revoked", "fresh", "failed"]  #: fresh: no query was due
     url: str = ""
-    until: datetime | None = None  #: end of the current response, if it states good
+    until: datetime | None = None  #: expiry of the current response, if its status is good
     refusal: Refusal | None = None
 
 
 class OcspClient:
-    """Queries the configured responders during one round, and skips those that are unreachable."""
+    """An OCSP client for one round of queries, which skips unreachable responders."""
 
     def __init__(
         self, urls: Iterable[str], authorities: AuthorityIndex, other_hosts: Collection[str] = ()
     ) -> None:
-        """Keep the arguments; redirects may lead to the hosts of ``urls`` and ``other_hosts``."""
+        """Allow redirects only to the hosts of ``urls`` and to ``other_hosts``."""
         self._urls = tuple(urls)
         self._hosts = collect_hosts(self._urls).union(other_hosts)
         self._authorities = authorities
@@ -76,7 +76,7 @@ class OcspClient:
         *,
         now: datetime,
     ) -> Answered | None:
-        """Query and save a response, unless ``current`` is in the first half of its validity.
+        """Fetch and save an OCSP response, unless ``current`` is less than half expired.
 
         Return None if there is no responder or the issuer is unknown; path validation reports that.
         """
@@ -142,7 +142,7 @@ class OcspClient:
     def _check(
         self, answers: Sequence[OcspAnswer], link: Link, issuer: Link, now: datetime
     ) -> GoodUntil | None:
-        """Check responses now, or at their start if the responder's clock is slightly ahead."""
+        """Validate OCSP responses at the current time, tolerating slight clock skew."""
         since = max((answer.single.this_update_utc for answer in answers), default=now)
         at = since if now < since <= now + SKEW else now
         allow_sha1 = self._authorities.is_legacy(issuer)
@@ -175,7 +175,7 @@ def fetch_answers(
     *,
     clock: Callable[[], datetime],
 ) -> Iterator[Answered]:
-    """Keep a current response for each certificate in a folder, for use without a database.
+    """Keep a current OCSP response for each certificate in a folder, without a database.
 
     A certificate whose issuer is not among ``issuers`` is skipped; path validation reports it.
     ``clock`` is read for each certificate, because querying thousands takes a long time.
@@ -185,9 +185,9 @@ def fetch_answers(
 
     def save(response: VerifiedResponse) -> None:
         target = folder / name_response_file(response.link.fingerprint)
-        part = target.with_suffix(".part")  # readers see either the old response or the new one
-        part.write_bytes(response.der)
-        part.replace(target)
+        temporary = target.with_suffix(".part")  # readers see either the old response or the new one
+        temporary.write_bytes(response.der)
+        temporary.replace(target)
 
     for certificate in certificates:
         try:
@@ -201,7 +201,7 @@ def fetch_answers(
 
 
 def name_response_file(certificate_sha256: bytes) -> str:
-    """Return the name of the file in which :func:`fetch_answers` saves a response."""
+    """Return the file name under which the OCSP response of a certificate is saved."""
     return f"{certificate_sha256.hex()}.ors"
 
 
@@ -228,7 +228,7 @@ def _find_midpoint(since: datetime, until: datetime) -> datetime:
 
 
 def _build_request(link: Link, issuer: Link) -> bytes:
-    """Return an OCSP request by RFC 5019: one certificate, identified by SHA-1, no nonce."""
+    """Build an RFC 5019 OCSP request for one certificate, with SHA-1 ids and no nonce."""
     builder = ocsp.OCSPRequestBuilder().add_certificate(
         link.certificate,
         issuer.certificate,

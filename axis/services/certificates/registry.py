@@ -1,7 +1,7 @@
 """Register, list, revoke and check the certificates that offices sign with.
 
-Where a certificate is named by a digest, that is the start of its SHA-256 in hexadecimal digits;
-CertificateNotFoundError says that none or more than one starts so.
+A ``digest`` argument is a hexadecimal prefix of a certificate's SHA-256. CertificateNotFoundError
+is raised if it matches no certificate or more than one.
 """
 
 from __future__ import annotations
@@ -36,13 +36,13 @@ def register_certificate(
     now: datetime,
     directory: Directory | None = None,
 ) -> tuple[bool, bool]:
-    """Register a certificate, and let it sign for the office with a code from ``valid_from`` on.
+    """Register a certificate, and bind it to the given office from ``valid_from`` on.
 
-    Return whether it was not registered before, and whether it may newly sign for the office. The
-    directory is loaded if the caller has none.
+    Return whether the certificate is new and whether the binding is new. The directory is loaded if
+    the caller passes none.
 
     Raises:
-        AxisError: ``certificate.key-usage``: it is an authority's, or not for signing documents.
+        AxisError: ``certificate.key-usage``: it is a CA certificate, or not for signing documents.
         OfficeUnknownError: no office has this code now; nothing was registered.
     """
     check_usage(link_of(certificate.x509))
@@ -66,9 +66,10 @@ def list_certificates(
     expiring_before: datetime | None = None,
     directory: Directory | None = None,
 ) -> tuple[list[RegisteredCertificate], Directory]:
-    """Return certificates by expiry, and the directory, which is loaded if the caller has none.
+    """Return the registered certificates, ordered by expiry, together with the directory.
 
-    With ``office``, they are those that were ever bound to the office with this code.
+    With ``office``, only certificates that were ever bound to the office with this code are
+    returned. The directory is loaded if the caller passes none.
 
     Raises:
         OfficeUnknownError: no office has this code now.
@@ -83,7 +84,7 @@ def list_certificates(
 
 
 def find_certificate(engine: sa.Engine, digest: str) -> tuple[RegisteredCertificate, Directory]:
-    """Return the certificate with a digest, and the directory, which names its offices."""
+    """Return the certificate with a digest prefix, together with the office directory."""
     with transaction(engine) as connection:
         return trust.find_certificate(connection, digest), load_directory(connection)
 
@@ -91,9 +92,10 @@ def find_certificate(engine: sa.Engine, digest: str) -> tuple[RegisteredCertific
 def revoke_certificate(
     engine: sa.Engine, digest: str, *, reason: str, now: datetime
 ) -> tuple[bytes, bool]:
-    """Refuse what a certificate signs from now on; return its SHA-256, and False if it was before.
+    """Revoke a certificate, and return its SHA-256 and whether it was newly revoked.
 
-    Packages that were accepted before stay accepted.
+    Packages signed with it are refused from now on. Packages that were already accepted stay
+    accepted.
     """
     with transaction(engine) as connection:
         sha256 = trust.find_certificate(connection, digest).sha256
@@ -109,17 +111,17 @@ class PathStatus:
 
     @property
     def verdict(self) -> Literal["valid", "invalid", "unknown"]:
-        """The result in one word."""
+        """The validation result as ``valid``, ``invalid`` or ``unknown``."""
         if self.error is None:
             return "valid"
         return "invalid" if self.error.fault is Fault.INPUT else "unknown"
 
 
 class PathChecker:
-    """Validates certificates as for a package that arrives now, and finds unusable trust files."""
+    """A validator for current certificate paths that also finds unusable trust files."""
 
     def __init__(self, source: TrustSource, *, now: datetime) -> None:
-        """Load the trust material, without the files that cannot be read.
+        """Load the trust material, skipping unreadable files.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
@@ -129,7 +131,7 @@ class PathChecker:
         self._judge = judge_of(source.current(skip_unreadable=True))
 
     def check_path(self, der: bytes) -> PathStatus:
-        """Return the status of a certificate's path."""
+        """Validate a certificate's path as for a package arriving now, and return its status."""
         try:
             path = self._judge.find_cached(hashlib.sha256(der).digest(), self._now)
             return PathStatus(weak=(path or self._judge.judge(read_der(der), self._now)).weak)
@@ -148,7 +150,7 @@ class PathChecker:
 
 
 def select_certificates(engine: sa.Engine, digest: str | None) -> list[RegisteredCertificate]:
-    """Return the certificate with a digest, or all certificates without one."""
+    """Return the certificate with a digest prefix, or all certificates if none is given."""
     with transaction(engine) as connection:
         if digest:
             return [trust.find_certificate(connection, digest)]

@@ -44,7 +44,9 @@ _KEEP_EXPIRED: Final = timedelta(days=7)
 
 
 def fetch_crls(source: TrustSource, settings: Settings, *, now: datetime) -> Iterator[Fetched]:
-    """Download and store each configured CRL; a failure affects neither the others nor its row.
+    """Download and store each configured CRL, keeping the stored CRL if a download fails.
+
+    A failure does not affect the other downloads.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -82,7 +84,7 @@ def fetch_ocsp_responses(
     skip: Callable[[bytes], bool] = lambda _: False,
     clock: Callable[[], datetime],
 ) -> list[Answered]:
-    """Obtain and store OCSP responses about any certificates and the intermediates above them.
+    """Fetch and store OCSP responses for certificates and their intermediate authorities.
 
     Only the responders in ``[trust] ocsp_urls`` are queried, and only if the stored response has
     passed half of its validity. There is no result for a certificate that cannot be parsed or has
@@ -91,8 +93,8 @@ def fetch_ocsp_responses(
 
     Args:
         source: the trust material and its database.
-        settings: of the installation.
-        certificates: they need not be registered.
+        settings: the settings of the installation.
+        certificates: the certificates to query, which need not be registered.
         carried: untrusted intermediates that came with the certificates.
         skip: returns whether the certificate with this SHA-256 is left out.
         clock: it is read for each certificate, because querying thousands takes a long time.
@@ -127,7 +129,8 @@ def list_certificates_in_use(
 ) -> list[x509.Certificate]:
     """Return the active registered certificates, and the intermediates that issued them.
 
-    With ``only_due``, they are limited to those that sign for an office and need a new response.
+    With ``only_due``, only certificates that are bound to an office and need a new OCSP response
+    are included.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -172,9 +175,10 @@ def _check_crl(
     authorities: AuthorityIndex,
     now: datetime,
 ) -> None:
-    """Return normally if a downloaded list may be stored.
+    """Check that a downloaded CRL may be stored.
 
-    Only an authentic, current list is protected. A forged one must not keep the real one out.
+    Only an authentic, current CRL is protected from replacement, so that a forged CRL cannot keep
+    the real one out.
     """
     if not is_supported(new):
         raise reject_crl(url, "it has a malformed or unsupported extension or entry")
@@ -188,7 +192,7 @@ def _check_crl(
 def _add_intermediates(
     certificates: Iterable[x509.Certificate], authorities: AuthorityIndex
 ) -> list[Link]:
-    """Return the certificates and the intermediates above them, each once, authorities first."""
+    """Return the certificates and their intermediates without duplicates, CAs first."""
     links: dict[bytes, Link] = {}
     for certificate in certificates:
         with suppress(NoPathError):
@@ -210,6 +214,6 @@ def _list_hosts(settings: Settings) -> frozenset[str]:
 
 
 def _remove_superseded(path: Path) -> None:
-    """Remove the file in which an earlier release kept the previous download, if there is one."""
+    """Delete the file in which an earlier release stored a download, if it exists."""
     with suppress(OSError):
         path.unlink()

@@ -1,4 +1,4 @@
-"""Give a process its current trust material: the trust folders and the stored revocation data."""
+"""Load and cache trust material from the trust folders and the stored revocation data."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from axis.store.engine import open_reader, reading
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
 from axis.trust.material import Material, TrustFolder, read_crl
 
-_SCAN_EVERY_S: Final = 30.0  #: how often all files of OCSP responses are examined, if many exist
+_SCAN_EVERY_S: Final = 30.0  #: how often all OCSP response files are scanned, if there are many
 _RELOAD_EVERY_S: Final = 86_400.0  #: how often deleted responses are dropped from memory
-_MAX_RECENT: Final = 500  #: changed responses that are kept apart from the large index
+_MAX_RECENT: Final = 500  #: changed responses that are kept outside the large index
 
 
 class TrustSource:
-    """Caches the trust material, and loads only the files and rows that have changed."""
+    """A cache of the trust material that reloads only changed files and rows."""
 
     def __init__(self, engine: sa.Engine, folder: TrustFolder) -> None:
         self.engine = engine
@@ -42,7 +42,7 @@ class TrustSource:
     def current(
         self, connection: sa.Connection | None = None, *, skip_unreadable: bool = False
     ) -> Material:
-        """Return the material; it is the same object as long as nothing has changed.
+        """Return the current trust material, which is the same object until it changes.
 
         Args:
             connection: an open connection to use for the one query that this normally costs.
@@ -94,13 +94,13 @@ class TrustSource:
 
 
 def open_trust_folder(settings: Settings) -> TrustFolder:
-    """Return the three trust folders of the settings."""
+    """Return the configured folders of trust anchors, intermediates and CRLs."""
     trust = settings.trust
     return TrustFolder(*map(settings.path, (trust.anchors, trust.intermediates, trust.crls)))
 
 
 def open_trust_source(engine: sa.Engine, settings: Settings) -> TrustSource:
-    """Return a new source of an installation's trust material; a process should keep it."""
+    """Create a trust material cache for an installation, to be reused by the process."""
     return TrustSource(engine, open_trust_folder(settings))
 
 
@@ -124,7 +124,7 @@ def load_available_material(settings: Settings) -> Material:
 def _add_responses(
     connection: sa.Connection, known: ChainMap[int, Mapping[bytes, bytes]], *, after: int
 ) -> ChainMap[int, Mapping[bytes, bytes]]:
-    """Return a new index with the responses after a version; ``known`` is not modified.
+    """Return a copy of the OCSP response index with the responses newer than a version.
 
     Only the small map of recent changes is copied, so the cost does not grow with the index.
     """

@@ -1,4 +1,4 @@
-"""Build the trust statement that an axis gives to agents."""
+"""Build the signed statement of trusted authorities that the axis sends to agents."""
 
 from __future__ import annotations
 
@@ -32,16 +32,16 @@ def build_statement(
     nonce: str,
     now: datetime,
 ) -> SignedStatement:
-    """Return the signed statement for an office.
+    """Build and sign the trust statement for an office.
 
-    It has the OCSP responses for the path of one registered certificate, and none for any other
-    digest. All responses together would be tens of megabytes for each agent every few hours.
+    It contains only the OCSP responses for the path of one registered certificate, and none if the
+    digest is unknown. Sending all responses would cost tens of megabytes per agent every few hours.
 
     Raises:
         AxisError: ``certificate.trust-unavailable``: a trust file or the key cannot be read.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    judge = _load_judge(source)
+    validator = _load_judge(source)
     der = None
     if certificate_sha256 is not None:
         with reading(source.engine) as connection:
@@ -49,14 +49,14 @@ def build_statement(
     statement = TrustStatement(
         office=office,
         codes=_list_codes(directory, office, now),
-        anchors=[link.certificate.public_bytes(Encoding.DER) for link in judge.authorities.anchors],
+        anchors=[link.certificate.public_bytes(Encoding.DER) for link in validator.authorities.anchors],
         intermediates=[
             certificate.public_bytes(Encoding.DER)
-            for certificate in judge.material.intermediates
-            if _has_path(judge, certificate, now)
+            for certificate in validator.material.intermediates
+            if _has_path(validator, certificate, now)
         ],
-        crls=sorted(judge.revocation.crls),
-        responses=collect_responses(judge, x509.load_der_x509_certificate(der)) if der else {},
+        crls=sorted(validator.revocation.crls),
+        responses=collect_responses(validator, x509.load_der_x509_certificate(der)) if der else {},
     )
     try:
         signer = signer_named(settings, settings.notary.origin)
@@ -66,19 +66,22 @@ def build_statement(
 
 
 def find_crl(source: TrustSource, sha256: bytes) -> bytes | None:
-    """Return the current CRL that has this SHA-256, in DER; errors as for the statement."""
+    """Return the current CRL with this SHA-256 in DER, or None.
+
+    It raises the same errors as :func:`build_statement`.
+    """
     crl = _load_judge(source).revocation.crls.get(sha256.hex())
     return None if crl is None else crl.public_bytes(Encoding.DER)
 
 
-def collect_responses(judge: PathJudge, certificate: x509.Certificate) -> dict[str, bytes]:
+def collect_responses(validator: PathJudge, certificate: x509.Certificate) -> dict[str, bytes]:
     """Return the newest OCSP response for each certificate of a chain, by its SHA-256."""
     responses = {}
     with suppress(AxisError):  # a certificate that cannot be parsed has no responses
-        chain = judge.authorities.list_chain(link_of(certificate))
+        chain = validator.authorities.list_chain(link_of(certificate))
         for link in chain:
-            issuer = judge.authorities.find_issuer(link)
-            newest = judge.revocation.answers.find_newest(link, issuer) if issuer else None
+            issuer = validator.authorities.find_issuer(link)
+            newest = validator.revocation.answers.find_newest(link, issuer) if issuer else None
             if newest is not None:
                 responses[link.fingerprint.hex()] = newest.response.public_bytes(Encoding.DER)
     return responses
@@ -94,11 +97,11 @@ def _load_judge(source: TrustSource) -> PathJudge:
         raise AxisError("certificate.trust-unavailable") from error
 
 
-def _has_path(judge: PathJudge, certificate: x509.Certificate, now: datetime) -> bool:
-    """Return whether an intermediate has a valid path now, or had one when it expired."""
+def _has_path(validator: PathJudge, certificate: x509.Certificate, now: datetime) -> bool:
+    """Return whether an intermediate CA has a valid path now, or had one at its expiry."""
     rules = PathRules(for_documents=False, check_revocation=False)
     try:
-        judge.find(link_of(certificate), min(now, certificate.not_valid_after_utc), rules)
+        validator.find(link_of(certificate), min(now, certificate.not_valid_after_utc), rules)
     except AxisError:
         return False
     return True

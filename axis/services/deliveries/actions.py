@@ -1,7 +1,8 @@
-"""Operator actions on deliveries, such as release and redirect; the ledger records who and why.
+"""Apply operator actions, such as release and redirect, to deliveries.
 
-An action on many deliveries runs in chunks, each in its own transaction. After an interruption the
-finished chunks are recorded; repeating the action does the rest, because every step is idempotent.
+The ledger records the operator and the reason. An action on many deliveries runs in batches, each
+in its own transaction. After an interruption the finished batches stay recorded. Repeating the
+action completes the rest, because every step is idempotent.
 """
 
 from __future__ import annotations
@@ -35,18 +36,18 @@ from axis.store.outcomes import begin_anew
 from axis.store.packages import document_types
 from axis.store.requests import hand_on_requests
 
-#: States of a delivery whose office can still be given the document by an operator.
+#: States of a delivery in which an operator can still send the document to its office.
 _MISSED: Final = OVER - {State.RECALLED}
 
-#: Deliveries that one transaction moves.
+#: The number of deliveries that one transaction changes.
 CHUNK: Final = 200
 
 
 class Act(StrEnum):
-    """An operator action."""
+    """An action that an operator can apply to deliveries."""
 
     RETRY = "retry"  #: notify the system again
-    RELEASE = "release"  #: send on a held or parked delivery
+    RELEASE = "release"  #: resume a held or parked delivery
     PARK = "park"  #: set it aside
     REDIRECT = "redirect"  #: deliver it to another office
     GIVE_UP = "give-up"  #: end it, with a ledger entry for the sender
@@ -54,7 +55,7 @@ class Act(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Order:
-    """An action, with who ordered it and why."""
+    """An operator's request to apply an action to deliveries, with the reason."""
 
     act: Act
     who: str
@@ -64,10 +65,10 @@ class Order:
 
 @dataclass(slots=True)
 class Done:
-    """The result of an order."""
+    """The deliveries that an operator action changed, left unchanged or could not change."""
 
     moved: list[UUID] = field(default_factory=list)
-    unchanged: list[UUID] = field(default_factory=list)  #: they had the wanted state already
+    unchanged: list[UUID] = field(default_factory=list)  #: already in the requested state
     refused: list[tuple[UUID, Refusal]] = field(default_factory=list)
 
 
@@ -76,7 +77,8 @@ class _Step:
     delivery: Delivery
     entries: tuple[SealedEntry, ...]
     added: Delivery | None = None
-    reopened: Delivery | None = None  #: of the office to which it is redirected back
+    #: the ended delivery that a redirect back to its office reopens
+    reopened: Delivery | None = None
 
 
 def perform(
@@ -89,14 +91,15 @@ def perform(
     act_id: UUID,
     now: datetime,
 ) -> Done:
-    """Apply an order to deliveries; those that do not allow it are reported and left unchanged.
+    """Apply an operator action to deliveries and return the result.
 
-    ``chosen`` is recorded with the order: the filter or the ids that selected the deliveries.
+    Deliveries that do not allow the action are reported and left unchanged. ``chosen`` is the
+    filter or the ids that selected the deliveries, and is recorded with the action.
 
     Raises:
-        DatabaseUnavailableError: finished chunks are kept; repeat the order for the rest.
+        DatabaseUnavailableError: finished batches are kept; repeat the action for the rest.
     """
-    done = Done()
+    result = Done()
     with transaction(engine) as connection:
         directory = load_directory(connection)
         record_act(
@@ -118,10 +121,10 @@ def perform(
                     _check_quarantine(delivery, order, chosen)
                     step = _step(connection, delivery, order, directory, sealer, at, steps)
                 except AxisError as error:
-                    done.refused.append((delivery.id, error.refusal))
+                    result.refused.append((delivery.id, error.refusal))
                     continue
                 steps.append(step)
-                (done.moved if step.entries else done.unchanged).append(delivery.id)
+                (result.moved if step.entries else result.unchanged).append(delivery.id)
             reopened = [step.reopened for step in steps if step.reopened is not None]
             save_deliveries(connection, [*(step.delivery for step in steps), *reopened])
             add_deliveries(connection, [step.added for step in steps if step.added is not None])
@@ -132,59 +135,59 @@ def perform(
             quarantine_deliveries(connection, [d.id for d in redirected if d], sealer, now=now)
             if order.act in {Act.RELEASE, Act.RETRY}:
                 begin_anew(connection, [step.delivery.id for step in steps if step.entries])
-    return done
+    return result
 
 
-def _check_quarantine(delivery: Delivery, order: Order, chosen: Mapping[str, Any]) -> None:
-    """Refuse to end a quarantine by anything other than a deliberate release."""
-    is_deliberate = order.act is Act.RELEASE and selects_quarantine(chosen)
-    sends_on = order.act in {Act.RELEASE, Act.RETRY}
-    if delivery.held_reason == QUARANTINED and sends_on and not is_deliberate:
+def _check_quarantine(delivery: Delivery, request: Order, chosen: Mapping[str, Any]) -> None:
+    """Raise an error if an action would end a quarantine without an explicit release."""
+    is_deliberate = request.act is Act.RELEASE and selects_quarantine(chosen)
+    resumes = request.act in {Act.RELEASE, Act.RETRY}
+    if delivery.held_reason == QUARANTINED and resumes and not is_deliberate:
         raise AxisError("dispatch.quarantined", address=delivery.address)
 
 
 def _moved_offices(
     before: Mapping[UUID, Delivery], steps: Sequence[_Step]
 ) -> list[tuple[UUID, str, str]]:
-    """Return the package, old and new office of each delivery that went to another office."""
-    moved = [(step.delivery.id, step.added or step.reopened or step.delivery) for step in steps]
+    """Return the package, old office and new office of each reassigned delivery."""
+    targets = [(step.delivery.id, step.added or step.reopened or step.delivery) for step in steps]
     return [
-        (now.package_id, before[key].office_id, now.office_id)
-        for key, now in moved
-        if now.office_id != before[key].office_id
+        (current.package_id, before[key].office_id, current.office_id)
+        for key, current in targets
+        if current.office_id != before[key].office_id
     ]
 
 
 def _step(
     connection: sa.Connection,
     delivery: Delivery,
-    order: Order,
+    request: Order,
     directory: Directory,
     sealer: Sealer,
     now: datetime,
     earlier: Sequence[_Step],
 ) -> _Step:
-    if order.act is Act.REDIRECT:
+    if request.act is Act.REDIRECT:
         siblings = _siblings(connection, delivery.package_id, earlier)
-        return _redirect(connection, delivery, order, directory, sealer, now, siblings)
+        return _redirect(connection, delivery, request, directory, sealer, now, siblings)
     event, reason = {
         Act.RETRY: (Event.RELEASE, None),
         Act.RELEASE: (Event.RELEASE, None),
         Act.PARK: (Event.PARK, "by-operator"),
         Act.GIVE_UP: (Event.GIVE_UP, "given-up"),
-    }[order.act]
+    }[request.act]
     served = None
     if event is Event.PARK and delivery.state is State.HELD:
         raise refusal_of(delivery.state, event)  # only a quarantine parks a held delivery
     if event is Event.RELEASE and delivery.state in {State.HELD, State.PARKED}:
         kind = document_types(connection, [delivery.package_id]).get(delivery.package_id)
-        way = route_now(delivery, directory, now, document_type=kind)
-        if way.held_reason is not None and delivery.held_reason == QUARANTINED:
-            return _release_and_hold(delivery, way.held_reason, order, sealer, now)
-        if way.held_reason is not None:
+        route = route_now(delivery, directory, now, document_type=kind)
+        if route.held_reason is not None and delivery.held_reason == QUARANTINED:
+            return _release_and_hold(delivery, route.held_reason, request, sealer, now)
+        if route.held_reason is not None:
             raise AxisError("dispatch.no-way", address=delivery.address)
-        delivery, served = way.delivery, way.served
-    moved = move(
+        delivery, served = route.delivery, route.served
+    transition = move(
         delivery,
         event,
         sealer=sealer,
@@ -192,18 +195,18 @@ def _step(
         reason=reason,
         system=delivery.system_id if event is Event.RELEASE else None,
         served=served,
-        who=order.who,
-        why=order.why,
+        who=request.who,
+        why=request.why,
     )
-    return _Step(delivery=moved.delivery, entries=(moved.entry,) if moved.entry else ())
+    return _Step(delivery=transition.delivery, entries=(transition.entry,) if transition.entry else ())
 
 
 def _release_and_hold(
-    delivery: Delivery, reason: str, order: Order, sealer: Sealer, now: datetime
+    delivery: Delivery, reason: str, request: Order, sealer: Sealer, now: datetime
 ) -> _Step:
     """End the quarantine of a delivery that no system can receive yet."""
-    waiting = replace(delivery, system_id=None)
-    released = move(waiting, Event.RELEASE, sealer=sealer, now=now, who=order.who, why=order.why)
+    unassigned = replace(delivery, system_id=None)
+    released = move(unassigned, Event.RELEASE, sealer=sealer, now=now, who=request.who, why=request.why)
     held = move(released.delivery, Event.HOLD, sealer=sealer, now=now, reason=reason)
     entries = tuple(step.entry for step in (released, held) if step.entry is not None)
     return _Step(delivery=held.delivery, entries=entries)
@@ -212,7 +215,7 @@ def _release_and_hold(
 def _siblings(
     connection: sa.Connection, package_id: UUID, earlier: Sequence[_Step]
 ) -> list[Delivery]:
-    """Return all deliveries of a package, after the earlier steps of the same transaction."""
+    """Return all deliveries of a package, including this transaction's unsaved changes."""
     found = {delivery.id: delivery for delivery in deliveries_of(connection, [package_id])}
     for step in earlier:
         for delivery in (step.delivery, step.added, step.reopened):
@@ -224,15 +227,15 @@ def _siblings(
 def _redirect(
     connection: sa.Connection,
     delivery: Delivery,
-    order: Order,
+    request: Order,
     directory: Directory,
     sealer: Sealer,
     now: datetime,
     siblings: Sequence[Delivery],
 ) -> _Step:
-    address = order.to or ""
-    there = next((sibling for sibling in siblings if sibling.address == address), None)
-    instead = there or replace(
+    address = request.to or ""
+    existing = next((sibling for sibling in siblings if sibling.address == address), None)
+    replacement = existing or replace(
         delivery,
         id=delivery_id_of(delivery.package_id, address),
         position=max(sibling.position for sibling in siblings) + 1,
@@ -247,58 +250,58 @@ def _redirect(
         tries=0,
     )
     kind = document_types(connection, [delivery.package_id]).get(delivery.package_id)
-    way = route_now(instead, directory, now, document_type=kind)
-    if way.held_reason is not None:
+    route = route_now(replacement, directory, now, document_type=kind)
+    if route.held_reason is not None:
         raise AxisError("dispatch.no-way", address=address)
-    routed = way.delivery
+    routed = route.delivery
     others = [sibling for sibling in siblings if sibling.id != delivery.id]
-    if there == delivery or any(
-        routed.office_id == sibling.office_id or sibling == there
+    if existing == delivery or any(
+        routed.office_id == sibling.office_id or sibling == existing
         for sibling in others
         if sibling.state not in _MISSED
     ):
         raise AxisError("dispatch.already-addressed", address=address)
     # Another axis routes by the signed addresses. What it holds, its own operator can redirect.
-    may_be_there = there is not None or delivery.system_id in {None, routed.system_id}
-    if directory.is_peer(routed.system_id) and not may_be_there:
+    can_route_to_peer = existing is not None or delivery.system_id in {None, routed.system_id}
+    if directory.is_peer(routed.system_id) and not can_route_to_peer:
         raise AxisError("dispatch.other-axis", address=address, system_id=routed.system_id or "")
-    moved = move(
+    transition = move(
         delivery,
         Event.REDIRECT,
         sealer=sealer,
         now=now,
         reason="redirected",
         served=address,
-        who=order.who,
-        why=order.why,
+        who=request.who,
+        why=request.why,
     )
-    assert moved.entry is not None  # noqa: S101  nothing is redirected twice
-    if there is not None:
-        again = move(
+    assert transition.entry is not None  # noqa: S101  nothing is redirected twice
+    if existing is not None:
+        resent = move(
             routed,
             Event.SEND_AGAIN,
             sealer=sealer,
             now=now,
             system=routed.system_id,
-            served=way.served,
+            served=route.served,
         )
-        assert again.entry is not None  # noqa: S101  it had ended
-        entries = (moved.entry, again.entry)
-        return _Step(delivery=moved.delivery, entries=entries, reopened=again.delivery)
+        assert resent.entry is not None  # noqa: S101  it had ended
+        entries = (transition.entry, resent.entry)
+        return _Step(delivery=transition.delivery, entries=entries, reopened=resent.delivery)
     entry = sealer.seal(
         Entry(
             event=Evidence.CONTENT_CONSIGNMENT,
             at=now,
             package_id=delivery.package_id,
             delivery_id=routed.id,
-            prev=moved.entry.entry_id,
+            prev=transition.entry.entry_id,
             recipient=address,
-            served=way.served,
+            served=route.served,
             system=routed.system_id,
         )
     )
     return _Step(
-        delivery=moved.delivery,
-        entries=(moved.entry, entry),
+        delivery=transition.delivery,
+        entries=(transition.entry, entry),
         added=replace(routed, last_entry=entry.entry_id),
     )

@@ -1,4 +1,4 @@
-"""Lists the offices whose deliveries wait, with the contact to call about them."""
+"""List the offices that have pending deliveries, with their contact details."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class WaitingOffice:
     place: Place
     count: Count
     contact: ContactFact | None
-    contact_of: str = ""  #: the name of the office that has the contact: itself or one above it
+    contact_of: str = ""  #: the name of the contact's office, which may be a parent office
 
 
 def waiting_offices(
@@ -32,8 +32,8 @@ def waiting_offices(
 ) -> list[WaitingOffice]:
     """Return the offices of the deliveries that match a filter, by province and code.
 
-    An office without a contact of its own has that of the nearest office above it. With an empty
-    filter, these are the deliveries that need a person.
+    An office without its own contact uses the contact of its nearest parent office. An empty filter
+    selects the deliveries that need an operator's attention.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -54,7 +54,7 @@ def _office(directory: Directory, count: Count, now: datetime) -> WaitingOffice:
 
 
 def contact_for(directory: Directory, place: Place, at: datetime) -> ContactFact | None:
-    """Return how an office is reached; if that is not recorded, the nearest office above it."""
+    """Return the contact details of an office, or else of its nearest parent office."""
     for office_id in (place.office_id, *place.above):
         record = directory.record(office_id)
         contact = in_force(record.contacts, micros(at)) if record else None

@@ -1,7 +1,7 @@
-"""Lists and streams the attachments of a delivery that were uploaded separately.
+"""List and stream the detached attachments of a delivery.
 
-They have the names and types that the sender signed. A name is for people and never a path; the
-receiver compares the digest with the one in the signature.
+Attachments have the names and types that the sender signed. A name is for display and is never used
+as a path. The receiver compares the digest with the digest in the signature.
 
 All functions that read the database raise DatabaseUnavailableError if it cannot be reached.
 """
@@ -26,7 +26,7 @@ from axis.store.retention import is_purged
 
 
 def parts(engine: sa.Engine, *, delivery_id: UUID, system_id: str) -> list[PackagePart]:
-    """Return the separately uploaded attachments of a delivery, in the order of the manifest.
+    """Return the detached attachments of a delivery, in the order of the manifest.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
@@ -39,7 +39,7 @@ def parts(engine: sa.Engine, *, delivery_id: UUID, system_id: str) -> list[Packa
 def parts_of(
     engine: sa.Engine, package_ids: Collection[UUID]
 ) -> Mapping[UUID, Sequence[PackagePart]]:
-    """Return the separately uploaded attachments of packages that have some, by package."""
+    """Return the detached attachments of each package that has any, by package id."""
     with reading(engine) as connection:
         return parts_of_packages(connection, package_ids)
 
@@ -54,37 +54,38 @@ def fetch_part(
     content_id: str,
     now: datetime,
 ) -> tuple[PackagePart, Iterator[bytes]]:
-    """Return a separately uploaded attachment, and its bytes in small pieces.
+    """Return a detached attachment of a delivery and an iterator over its bytes.
 
-    This counts as fetching the delivery, like :func:`.mailbox.fetch` of its envelope,
-    because the document can no longer be recalled unseen. A system confirms the delivery once it
-    has stored the envelope and all parts. The digest is checked at the end of the iteration.
+    This counts as fetching the delivery, like :func:`.mailbox.fetch` of its envelope, because the
+    document can no longer be recalled unseen. A system confirms the delivery once it has stored the
+    envelope and all attachments. The digest is checked at the end of the iteration.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
-        DeliveryOverError: it was recalled, refused, redirected, or is over otherwise.
+        DeliveryOverError: it was recalled, refused or redirected, or has ended in another way.
         TransitionRefusedError: it is held or parked.
         AxisError: ``part.unknown``: the delivery has no such separately uploaded attachment.
         AxisError: ``delivery.purged``: it was confirmed long ago, and its bytes were removed.
-        BodyMissingError, BodyCorruptError: the store is damaged; the latter at the end.
+        BodyMissingError, BodyCorruptError: the store is damaged; corruption is detected only at the
+        end of the iteration.
     """
-    # 1. Check that it exists, before the ledger says that it was handed out.
+    # 1. Check that the attachment exists, before the ledger records the fetch.
     with transaction(engine) as connection:
         delivery, _ = find_delivery(connection, delivery_id, system_id)
         listed = parts_of_packages(connection, [delivery.package_id])
         purged = is_purged(connection, delivery.package_id)
     advance(delivery.state, Step.FETCH)
-    part = next(
-        (part for part in listed.get(delivery.package_id, ()) if part.content_id == content_id),
+    attachment = next(
+        (attachment for attachment in listed.get(delivery.package_id, ()) if attachment.content_id == content_id),
         None,
     )
-    if part is None:
+    if attachment is None:
         raise AxisError("part.unknown", delivery_id=str(delivery_id), content_id=content_id)
     if purged:
         raise AxisError("delivery.purged", delivery_id=str(delivery_id))
-    bodies.size_of(part.digest)  # raises now if the bytes are missing
-    # 2. Record. If the response is lost after this, the system fetches again.
+    bodies.size_of(attachment.digest)  # raises now if the bytes are missing
+    # 2. Record the fetch. If the response is lost after this, the system fetches again.
     with transaction(engine) as connection:
         delivery, digest = find_delivery(connection, delivery_id, system_id)
         take_step(connection, delivery, Step.FETCH, sealer, now=now, digest=digest)
-    return part, bodies.stream(part.digest)
+    return attachment, bodies.stream(attachment.digest)

@@ -1,7 +1,7 @@
-"""Detects gaps in the scheduler's time; after a gap nothing expires for a day. Pure.
+"""Detect time gaps between scheduler rounds, and suspend expiry for a day after a gap.
 
-A machine may start with a wrong year for some seconds, or the axis may have been off for weeks.
-Both look alike: time passed in which no office could fetch anything.
+A machine may start with the wrong year for a few seconds, or the axis may have been down for weeks.
+Both cases look the same: time passed in which no office could fetch anything.
 """
 
 from __future__ import annotations
@@ -15,12 +15,12 @@ from axis.store.deliveries import Round
 GAP: Final = timedelta(days=2)
 #: How long nothing expires after a gap, so that clocks can be corrected and offices can fetch.
 PAUSE: Final = timedelta(days=1)
-#: How long a machine may take to correct its clock; until then nothing is dated by it.
+#: How long a machine may take to correct its clock. Until then, its time is not used.
 UNSURE: Final = timedelta(minutes=5)
 
 
 def next_round(last: Round | None, now: datetime) -> Round:
-    """Return the round that begins now; after a gap, with the time at which expiry resumes."""
+    """Return the next scheduler round, with the time when expiry resumes after a gap."""
     if last is None or now < last.at:
         return Round(now)  # a clock that was ahead and then corrected is not a gap
     if now - last.at > GAP:

@@ -1,4 +1,4 @@
-"""Releases deliveries that can go on, moves them to new systems, and expires overdue ones."""
+"""Release held deliveries, reassign deliveries to new systems, and expire overdue ones."""
 
 from __future__ import annotations
 
@@ -50,18 +50,18 @@ from axis.store.types import load_types, types_version
 
 log = logging.getLogger(__name__)
 
-#: Deliveries that one transaction moves.
+#: The number of deliveries that one transaction changes.
 CHUNK = 500
 #: How much the clocks of two machines may differ; a delivery expires only when both agree.
 SKEW = timedelta(minutes=1)
-#: How often is looked for what expires or is late; both go by hours and days.
+#: How often to check for expired and late deliveries, whose limits are in hours and days.
 AGED_EVERY = timedelta(minutes=1)
 _SCHEDULER = "scheduler"  #: subject of the scheduler's own alarms
 
 
 @dataclass(slots=True, kw_only=True)
 class Due:
-    """The work of the scheduler that needs only the database."""
+    """The scheduler tasks that release, reassign and expire deliveries in the database."""
 
     engine: sa.Engine
     settings: ClockSettings
@@ -71,27 +71,27 @@ class Due:
     _directory: Directory | None = None
     _period: tuple[int, int] | None = None  #: directory version and period of the last reassignment
     _types: tuple[int, TypeRegistry] | None = None  #: version and message types
-    _aged_at: datetime | None = None  #: when was last looked for what expires or is late
+    _aged_at: datetime | None = None  #: the last check for expired and late deliveries
 
     def round(self) -> None:
-        """Release held deliveries; once a minute, expire old ones and remind of late ones.
+        """Release held deliveries and, once a minute, expire deliveries and send reminders.
 
         Raises:
             DatabaseUnavailableError: completed steps are kept; the next round does the rest.
         """
-        this = self._begin_round()
-        if this.is_unsure:
+        current_round = self._begin_round()
+        if current_round.is_unsure:
             return
         self.release()
-        if self._aged_at is not None and abs(this.at - self._aged_at) < AGED_EVERY:
+        if self._aged_at is not None and abs(current_round.at - self._aged_at) < AGED_EVERY:
             return
-        if this.resumes_at is None:
+        if current_round.resumes_at is None:
             self.expire()
         self.remind()
-        self._aged_at = this.at
+        self._aged_at = current_round.at
 
     def remind(self) -> int:
-        """Remind offices of what is late or due soon; return the number of reminders."""
+        """Remind offices of late or upcoming deadlines, and return the number of reminders."""
         reminders = Reminders(
             engine=self.engine,
             settings=self.settings,
@@ -102,9 +102,9 @@ class Due:
         return reminders.round(self._load(), self._load_types())
 
     def release(self) -> int:
-        """Release held deliveries that have a system now, and move those waiting at an old system.
+        """Release held deliveries that now have a system, and reassign pending deliveries.
 
-        Return how many deliveries moved.
+        Return the number of deliveries that changed.
         """
         return self._release_held() + self._reassign()
 
@@ -119,51 +119,51 @@ class Due:
                 last = held[-1]
                 now = self.clock()
                 types = document_types(connection, {delivery.package_id for delivery in held})
-                turns = in_turn(held, now, first=count)
-                ways = [
+                timed_deliveries = in_turn(held, now, first=count)
+                routes = [
                     (
                         route_now(
                             delivery, directory, at, document_type=types.get(delivery.package_id)
                         ),
                         at,
                     )
-                    for delivery, at in turns
+                    for delivery, at in timed_deliveries
                 ]
                 moved = [
                     move(
-                        way.delivery,
+                        route.delivery,
                         Event.RELEASE,
                         sealer=self.sealer,
                         now=at,
-                        system=way.delivery.system_id,
-                        served=way.served,
+                        system=route.delivery.system_id,
+                        served=route.served,
                     )
-                    for way, at in ways
-                    if way.held_reason is None
+                    for route, at in routes
+                    if route.held_reason is None
                 ]
-                # Whoever is to act reads the cause: an office may have closed since.
-                stay = [
-                    Moved(delivery=replace(delivery, held_reason=way.held_reason), entry=None)
-                    for (delivery, _), (way, _) in zip(turns, ways, strict=True)
-                    if way.held_reason not in (None, delivery.held_reason)
+                # Operators rely on the reason, so update it. An office may have closed since.
+                still_held = [
+                    Moved(delivery=replace(delivery, held_reason=route.held_reason), entry=None)
+                    for (delivery, _), (route, _) in zip(timed_deliveries, routes, strict=True)
+                    if route.held_reason not in (None, delivery.held_reason)
                 ]
-                self._save(connection, [*moved, *stay], before=held)
+                self._save(connection, [*moved, *still_held], before=held)
                 count += len(moved)
 
     def _reassign(self) -> int:
-        """Move unfetched deliveries to the office and system that the directory names now.
+        """Reassign unfetched deliveries to their current office and system in the directory.
 
-        An office that merged, was divided or got another eOffice then finds in its new mailbox what
-        waited in the old one.
+        An office that merged, was divided or changed its eOffice system then finds its pending
+        deliveries in its new mailbox.
         """
         directory, now = self._load(), self.clock()
         period = directory.version, directory.period(now)
         if period == self._period:
             return 0
         with transaction(self.engine) as connection:
-            waiting = open_addresses(connection)
+            addresses = open_addresses(connection)
         count = sum(
-            self._reassign_all(to, directory) for to in waiting if _moves(to, directory, now)
+            self._reassign_all(to, directory) for to in addresses if _moves(to, directory, now)
         )
         count += self._release_set_aside(directory)
         self._period = period
@@ -195,7 +195,7 @@ class Due:
                 count += len(moved)
 
     def _release_set_aside(self, directory: Directory) -> int:
-        """Release what was set aside for a queue that its office no longer receives through."""
+        """Release deliveries that were parked for a queue that their office no longer uses."""
         count, last = 0, None
         while True:
             with transaction(self.engine) as connection:
@@ -206,9 +206,9 @@ class Due:
                 types = document_types(connection, {delivery.package_id for delivery in parked})
                 steps = []
                 for delivery, at in in_turn(parked, now, first=count):
-                    way = _way_now(delivery, directory, at, types.get(delivery.package_id))
-                    if not _is_notified_through(delivery.system_id, way, directory):
-                        steps += _release(way, self.sealer, at)
+                    route = _way_now(delivery, directory, at, types.get(delivery.package_id))
+                    if not _is_notified_through(delivery.system_id, route, directory):
+                        steps += _release(route, self.sealer, at)
                 self._save(connection, steps, before=parked)
                 moved = {step.delivery.id for step in steps}
                 begin_anew(connection, moved)
@@ -221,7 +221,7 @@ class Due:
         *,
         before: Sequence[Delivery] = (),
     ) -> None:
-        """Record transitions; if a delivery moved to another office, so do the requests with it."""
+        """Save transitions, and transfer the requests of deliveries that changed office."""
         now = {step.delivery.id: step.delivery for step in moved}
         append(connection, [step.entry for step in moved if step.entry is not None])
         save_deliveries(connection, list(now.values()))
@@ -235,46 +235,46 @@ class Due:
         )
 
     def _begin_round(self) -> Round:
-        """Record this round; raise an alarm if there was a gap in time since the previous one."""
+        """Record a scheduler round, and raise an alarm if too long has passed since the last."""
         now = self.clock()
         with transaction(self.engine) as connection:
             last = last_round(connection)
-            this = next_round(last, now)
-            save_round(connection, this)
-            if this.resumes_at is None:
+            current_round = next_round(last, now)
+            save_round(connection, current_round)
+            if current_round.resumes_at is None:
                 end_alarms(connection, "clock.gap", [_SCHEDULER], at=now)
             elif last is not None and last.resumes_at is None:
                 error = AxisError(
                     "clock.gap",
                     seen=last.at.isoformat(timespec="seconds"),
                     now=now.isoformat(timespec="seconds"),
-                    until=this.resumes_at.isoformat(timespec="seconds"),
+                    until=current_round.resumes_at.isoformat(timespec="seconds"),
                 )
                 raise_alarm(connection, error.refusal, _SCHEDULER, at=now)
                 log.error("alarm", extra={"code": error.code, "facts": dict(error.facts)})
-        return this
+        return current_round
 
     def expire(self) -> int:
-        """Expire deliveries that were not confirmed within their time to live; return how many.
+        """Expire deliveries not confirmed within their time to live, and return the count.
 
-        If a system had fetched one, the reason ``unconfirmed`` tells the sender that the office may
-        have the document. If the office has registered the document, it has it: the delivery counts
+        If a system has fetched a delivery, the reason ``unconfirmed`` informs the sender that the
+        office may have the document. If the office has registered the document, the delivery counts
         as confirmed.
         """
         now, count = self.clock(), 0
-        lives = (
+        lifetimes = (
             (Lane.EXPRESS, timedelta(days=self.settings.expire_express_days)),
             (Lane.NORMAL, timedelta(days=self.settings.expire_normal_days)),
         )
-        for lane, life in lives:
+        for lane, lifetime in lifetimes:
             while True:
                 with transaction(self.engine) as connection:
-                    before = now - life - min(life, SKEW)
-                    over = overdue(connection, lane, before=before, limit=CHUNK)
-                    moved = [_end(delivery, self.sealer, now) for delivery in over]
+                    before = now - lifetime - min(lifetime, SKEW)
+                    expired = overdue(connection, lane, before=before, limit=CHUNK)
+                    moved = [_end(delivery, self.sealer, now) for delivery in expired]
                     self._save(connection, moved)
-                count += len(over)
-                if len(over) < CHUNK:
+                count += len(expired)
+                if len(expired) < CHUNK:
                     break
         if count:
             log.warning("deliveries expired", extra={"count": count})
@@ -305,7 +305,7 @@ def _end(delivery: Delivery, sealer: Sealer, now: datetime) -> Moved:
 
 
 def _moves(to: Address, directory: Directory, now: datetime) -> bool:
-    """Tell whether deliveries that wait for an address may have another route now."""
+    """Return whether the pending deliveries to an address may need a new route."""
     office = directory.office(to.office_id, now)
     system = directory.system_of(to.office_id, now)
     return (
@@ -319,7 +319,7 @@ def _moves(to: Address, directory: Directory, now: datetime) -> bool:
 def _way_now(
     delivery: Delivery, directory: Directory, now: datetime, document_type: str | None
 ) -> Way:
-    """Return the route of a delivery; an active office keeps it, whatever the address was."""
+    """Return the current route of a delivery, which stays with its office while active."""
     office = directory.office(delivery.office_id, now)
     if office is None or office.state != OfficeState.ACTIVE:
         return route_now(delivery, directory, now, document_type=document_type)
@@ -329,51 +329,51 @@ def _way_now(
     return Way(replace(delivery, system_id=system.system_id))
 
 
-def _is_notified_through(system_id: str | None, way: Way, directory: Directory) -> bool:
-    """Tell whether a delivery still goes to this system, and through its queue."""
+def _is_notified_through(system_id: str | None, route: Way, directory: Directory) -> bool:
+    """Return whether a delivery is still routed to this system through its queue."""
     system = directory.system(system_id or "")
-    is_same = way.held_reason is None and way.delivery.system_id == system_id
+    is_same = route.held_reason is None and route.delivery.system_id == system_id
     return is_same and system is not None and system.receives_by in QUEUED
 
 
-def _release(way: Way, sealer: Sealer, now: datetime) -> list[Moved]:
-    """Return the transitions that release a parked delivery, or hold it if it has no way."""
-    system = None if way.held_reason else way.delivery.system_id
-    there = replace(way.delivery, system_id=system)
-    released = move(there, Event.RELEASE, sealer=sealer, now=now, system=system, served=way.served)
-    if way.held_reason is None:
+def _release(route: Way, sealer: Sealer, now: datetime) -> list[Moved]:
+    """Return the transitions that release a parked delivery, or hold it if unroutable."""
+    system = None if route.held_reason else route.delivery.system_id
+    rerouted = replace(route.delivery, system_id=system)
+    released = move(rerouted, Event.RELEASE, sealer=sealer, now=now, system=system, served=route.served)
+    if route.held_reason is None:
         return [released]
-    held = move(released.delivery, Event.HOLD, sealer=sealer, now=now, reason=way.held_reason)
+    held = move(released.delivery, Event.HOLD, sealer=sealer, now=now, reason=route.held_reason)
     return [released, held]
 
 
 def _go_along(
-    delivery: Delivery, way: Way, directory: Directory, sealer: Sealer, now: datetime
+    delivery: Delivery, route: Way, directory: Directory, sealer: Sealer, now: datetime
 ) -> list[Moved]:
-    """Return the transitions that move a delivery to its new route; none if it stays where it is.
+    """Return the transitions that move a delivery to its new route, if the route changed.
 
     A fetched delivery stays with its system as long as that system is connected and may confirm.
     """
-    there = way.delivery
+    rerouted = route.delivery
     before = directory.system(delivery.system_id or "")
     may_confirm = before is not None and before.connected and before.state is not SystemState.CLOSED
     if delivery.fetched_at is not None and may_confirm:
         return []
-    if way.held_reason is not None:
+    if route.held_reason is not None:
         if delivery.state is State.FETCHED:
-            return []  # it was handed out, and no other system can take it yet
-        held = replace(there, system_id=None)
-        return [move(held, Event.HOLD, sealer=sealer, now=now, reason=way.held_reason)]
-    if (there.office_id, there.system_id) == (delivery.office_id, delivery.system_id):
+            return []  # it was fetched, and no other system can receive it yet
+        held = replace(rerouted, system_id=None)
+        return [move(held, Event.HOLD, sealer=sealer, now=now, reason=route.held_reason)]
+    if (rerouted.office_id, rerouted.system_id) == (delivery.office_id, delivery.system_id):
         return []
     first = []
     if delivery.state is State.FETCHED:
         first = [move(delivery, Event.PARK, sealer=sealer, now=now, reason=NO_SYSTEM)]
         parked = first[0].delivery
-        there = replace(parked, office_id=there.office_id, system_id=there.system_id)
-    elif there.system_id != delivery.system_id:
-        there = replace(there, routed_at=now)
+        rerouted = replace(parked, office_id=rerouted.office_id, system_id=rerouted.system_id)
+    elif rerouted.system_id != delivery.system_id:
+        rerouted = replace(rerouted, routed_at=now)
     released = move(
-        there, Event.RELEASE, sealer=sealer, now=now, system=there.system_id, served=way.served
+        rerouted, Event.RELEASE, sealer=sealer, now=now, system=rerouted.system_id, served=route.served
     )
     return [*first, released]

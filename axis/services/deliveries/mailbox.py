@@ -1,4 +1,4 @@
-"""Lets a system list, fetch, confirm and refuse its deliveries.
+"""Let a system list, fetch, confirm and refuse its deliveries.
 
 A delivery stays in the mailbox until it is confirmed, because a fetch does not prove that the
 system has stored the document. Fetch and confirm are idempotent.
@@ -37,7 +37,7 @@ from axis.store.ledger import append
 
 
 def waiting(engine: sa.Engine, system_id: str, *, limit: int = 100) -> list[ListedDelivery]:
-    """Return the deliveries that wait for a system: express first, then oldest."""
+    """Return the pending deliveries of a system, express first and then oldest first."""
     with transaction(engine) as connection:
         return mailbox(connection, system_id, limit=limit)
 
@@ -45,7 +45,7 @@ def waiting(engine: sa.Engine, system_id: str, *, limit: int = 100) -> list[List
 def waiting_for_office(
     engine: sa.Engine, system_id: str, code: str, *, limit: int = 100, now: datetime
 ) -> list[ListedDelivery]:
-    """Return the deliveries that wait for a system and are for one office: express first.
+    """Return a system's pending deliveries for one office, express deliveries first.
 
     Raises:
         OfficeUnknownError: no office has this code now.
@@ -63,7 +63,7 @@ def waiting_after(
     office_id: str | None = None,
     limit: int,
 ) -> list[ListedDelivery]:
-    """Return the next page of the deliveries that wait for a system, or for one of its offices.
+    """Return the next page of pending deliveries for a system or one of its offices.
 
     ``after`` has ``routed_at`` and id of the last delivery of each lane on the earlier pages.
     """
@@ -72,13 +72,13 @@ def waiting_after(
 
 
 def count_waiting(engine: sa.Engine, system_id: str) -> Mapping[str, int]:
-    """Return how many deliveries wait for a system, by message type."""
+    """Return the number of pending deliveries of a system, by message type."""
     with reading(engine) as connection:
         return notifications.count_waiting(connection, system_id)
 
 
 def deliveries_between(engine: sa.Engine, system_id: str, first: UUID, last: UUID) -> list[UUID]:
-    """Return at most two deliveries of a system with ids in a range, to see if one id is unique."""
+    """Return up to two of a system's delivery ids in a range, to detect ambiguous ids."""
     with reading(engine) as connection:
         return notifications.deliveries_between(connection, system_id, first, last)
 
@@ -102,21 +102,21 @@ def fetch(
     system_id: str,
     now: datetime,
 ) -> tuple[Delivery, bytes]:
-    """Return a delivery and the exact bytes that its sender signed.
+    """Record the fetch of a delivery, and return it with the bytes that its sender signed.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
-        DeliveryOverError: it was recalled, refused, redirected, or is over otherwise.
+        DeliveryOverError: it was recalled, refused or redirected, or has ended in another way.
         TransitionRefusedError: it is held or parked.
         AxisError: ``delivery.purged``: it was confirmed long ago, and its bytes were removed.
-        BodyMissingError, BodyCorruptError: the store is damaged; nothing is given out.
+        BodyMissingError, BodyCorruptError: the store is damaged; nothing is returned.
     """
-    # 1. Read the bytes and check their digest, before the ledger says that they were handed out.
+    # 1. Read the bytes and check their digest, before the ledger records the fetch.
     [found] = find_bodies(engine, [BodyRequest(delivery_id=delivery_id, system_id=system_id)])
     if isinstance(found, AxisError):
         raise found
     body = bodies.read(found.digest)
-    # 2. Record. If the response is lost after this, the system fetches again.
+    # 2. Record the fetch. If the response is lost after this, the system fetches again.
     request = StepRequest(delivery_id=delivery_id, system_id=system_id, step=Step.FETCH)
     return _take_step(engine, sealer, request, now), body
 
@@ -124,7 +124,7 @@ def fetch(
 def confirm(
     engine: sa.Engine, sealer: Sealer, *, delivery_id: UUID, system_id: str, now: datetime
 ) -> Delivery:
-    """Record that a system has stored what it fetched; this completes the delivery.
+    """Record that a system has stored a fetched package, which completes the delivery.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
@@ -144,7 +144,9 @@ def refuse(
     why: str,
     now: datetime,
 ) -> Delivery:
-    """Record that a system cannot accept a delivery; an office that refuses one sends status 02.
+    """Record that a system cannot accept a delivery.
+
+    An office that refuses a document sends status 02 instead.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
@@ -157,10 +159,10 @@ def refuse(
 
 
 def _take_step(engine: sa.Engine, sealer: Sealer, request: StepRequest, now: datetime) -> Delivery:
-    [answer] = take_steps(engine, sealer, [request], now=now)
-    if isinstance(answer, AxisError):
-        raise answer
-    return answer
+    [result] = take_steps(engine, sealer, [request], now=now)
+    if isinstance(result, AxisError):
+        raise result
+    return result
 
 
 def take_step(
@@ -174,8 +176,8 @@ def take_step(
     reason: str | None = None,
     why: str | None = None,
 ) -> Delivery:
-    """Record one step of a delivery with its ledger entry; a repeated step records nothing."""
-    moved = move(
+    """Apply a state transition to a delivery and record it in the ledger, idempotently."""
+    transition = move(
         delivery,
         step,
         sealer=sealer,
@@ -185,11 +187,11 @@ def take_step(
         reason=reason,
         why=why,
     )
-    if moved.entry is not None:
-        append(connection, [moved.entry])
-    if moved.delivery != delivery:
-        save_deliveries(connection, [moved.delivery])
-    return moved.delivery
+    if transition.entry is not None:
+        append(connection, [transition.entry])
+    if transition.delivery != delivery:
+        save_deliveries(connection, [transition.delivery])
+    return transition.delivery
 
 
 def read_delivery(connection: sa.Connection, delivery_id: UUID, system_id: str) -> DeliveryWithBody:
@@ -207,7 +209,7 @@ def read_delivery(connection: sa.Connection, delivery_id: UUID, system_id: str) 
 def find_delivery(
     connection: sa.Connection, delivery_id: UUID, system_id: str
 ) -> tuple[Delivery, bytes]:
-    """Return a delivery of a system and the digest of its package; lock the delivery.
+    """Lock a system's delivery and return it with the digest of its package.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.

@@ -1,8 +1,8 @@
-"""Lists, fetches, confirms and refuses deliveries of many systems in one transaction.
+"""List, fetch, confirm and refuse the deliveries of many systems in one transaction.
 
-Each request gets its own result; this is for APIs that serve many callers. To fetch, an API first
-calls :func:`find_bodies`, then checks the bytes against their digest, then takes the step: so the
-ledger never says that bytes were handed out which could not be read.
+Each request gets its own result, which suits APIs that serve many callers. To fetch, an API calls
+:func:`find_bodies`, checks the bytes against their digest, and only then applies the step. The
+ledger therefore never records a fetch of bytes that could not be read.
 """
 
 from __future__ import annotations
@@ -33,14 +33,14 @@ from axis.tracing import is_tracing, span
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BodyRequest:
-    """A request of a system for the bytes of a delivery."""
+    """A system's request for the body of a delivery."""
 
     delivery_id: UUID
     system_id: str
 
 
 class ListRequest(NamedTuple):
-    """A request for the waiting deliveries of a system."""
+    """A request to list the pending deliveries of a system."""
 
     system_id: str
     limit: int
@@ -48,12 +48,12 @@ class ListRequest(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StepRequest:
-    """A request of a system to fetch, confirm or refuse a delivery."""
+    """A system's request to fetch, confirm or refuse a delivery."""
 
     delivery_id: UUID
     system_id: str
     step: Step
-    why: str | None = None  #: of a refusal
+    why: str | None = None  #: the reason for a refusal
 
 
 def find_bodies(
@@ -75,20 +75,20 @@ def find_bodies(
 
 
 def list_waiting(engine: sa.Engine, requests: Sequence[ListRequest]) -> list[list[ListedDelivery]]:
-    """Return for each request the deliveries that wait for the system: express first, then oldest.
+    """Return the pending deliveries for each request, express first, then oldest first.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    most = max(request.limit for request in requests)
+    max_limit = max(request.limit for request in requests)
     names = sorted({request.system_id for request in requests})
     with reading(engine) as connection:
-        found = mailboxes(connection, names, limit=most)
+        found = mailboxes(connection, names, limit=max_limit)
     return [found[request.system_id][: request.limit] for request in requests]
 
 
 def newest_waiting(engine: sa.Engine, system_ids: Collection[str]) -> Mapping[str, object]:
-    """Return for each system a value that changes when a new delivery waits for it.
+    """Return for each system a marker that changes when a new delivery arrives.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -100,15 +100,15 @@ def newest_waiting(engine: sa.Engine, system_ids: Collection[str]) -> Mapping[st
 def take_steps(
     engine: sa.Engine, sealer: Sealer, requests: Sequence[StepRequest], *, now: datetime
 ) -> list[Delivery | AxisError]:
-    """Take the steps, each with its ledger entry; return each updated delivery, or an error.
+    """Apply fetch, confirm and refuse requests, and return a delivery or error for each.
 
-    Errors returned: DeliveryUnknownError, DeliveryOverError, TransitionRefusedError
-    and errors for a refused copy and a removed body.
+    Each step is recorded in the ledger. The returned errors are DeliveryUnknownError,
+    DeliveryOverError, TransitionRefusedError, and errors for a refused copy and a removed body.
 
     Raises:
-        DatabaseUnavailableError: whether anything was done is unknown; repeating is idempotent.
+        DatabaseUnavailableError: the outcome is unknown; repeating the call is safe.
     """
-    answers: list[Delivery | AxisError] = []
+    results: list[Delivery | AxisError] = []
     entries: list[SealedEntry] = []
     with transaction(engine) as connection:
         stored = lock_with_bodies(connection, {request.delivery_id for request in requests})
@@ -121,15 +121,15 @@ def take_steps(
         current = dict(stored)  # two requests of a batch may be for the same delivery
         for request in requests:
             try:
-                moved = _move(request, current.get(request.delivery_id), kept, sealer, now)
+                transition = _move(request, current.get(request.delivery_id), kept, sealer, now)
             except AxisError as error:
-                answers.append(error)
+                results.append(error)
                 continue
-            delivery = moved.delivery
+            delivery = transition.delivery
             current[delivery.id] = replace(current[delivery.id], delivery=delivery)
-            if moved.entry is not None:
-                entries.append(moved.entry)
-            answers.append(delivery)
+            if transition.entry is not None:
+                entries.append(transition.entry)
+            results.append(delivery)
         append(connection, entries)
         changed = [
             found.delivery
@@ -139,7 +139,7 @@ def take_steps(
         save_deliveries(connection, changed)
     for delivery in changed:
         _measure(delivery, now)
-    return answers
+    return results
 
 
 def _move(
@@ -149,7 +149,10 @@ def _move(
     sealer: Sealer,
     now: datetime,
 ) -> Moved:
-    """Take one step; ``kept``: refused deliveries whose package the system keeps for others."""
+    """Compute the transition for one fetch, confirm or refuse request.
+
+    ``kept`` contains the refused deliveries whose package the system keeps for other offices.
+    """
     if found is None or found.delivery.system_id != request.system_id:
         raise _unknown(request)
     delivery, is_refusal = found.delivery, request.step is Step.REFUSE
@@ -169,12 +172,12 @@ def _move(
     )
 
 
-#: State after a step → name of the step in metrics.
+#: The metric label of each step, by the state after that step.
 _STEPS: Final = {State.FETCHED: "fetch", State.CONFIRMED: "confirm", State.REFUSED: "refuse"}
 
 
 def _measure(delivery: Delivery, now: datetime) -> None:
-    """Count a step that was recorded, and how long the delivery took."""
+    """Update the metrics for a recorded step and for the duration of the delivery."""
     step = _STEPS.get(delivery.state)
     if step is not None:
         count("axis_steps", step=step)

@@ -1,4 +1,4 @@
-"""Tells APIs which systems they notify, and which deliveries these systems are notified of.
+"""Look up the systems that an API must notify, and their pending deliveries.
 
 All functions raise DatabaseUnavailableError if the database cannot be reached.
 """
@@ -22,13 +22,13 @@ __all__ = ["DatabaseUnavailableError", "find_part", "still_waiting", "systems_by
 
 
 def systems_by(engine: sa.Engine, receives_by: ReceivesBy) -> frozenset[str]:
-    """Return the systems that receive deliveries in this way and are not closed."""
+    """Return the ids of the systems that use a delivery method and are not closed."""
     with transaction(engine) as connection:
         return notifications.systems_receiving_by(connection, receives_by)
 
 
 def way_of_system(engine: sa.Engine, system_id: str) -> ReceivesBy | None:
-    """Return how a system receives deliveries; None if there is no such system."""
+    """Return the delivery method of a system, or None if the system does not exist."""
     with transaction(engine) as connection:
         return notifications.way_of_system(connection, system_id)
 
@@ -36,26 +36,26 @@ def way_of_system(engine: sa.Engine, system_id: str) -> ReceivesBy | None:
 def still_waiting(
     engine: sa.Engine, system_id: str, delivery_ids: Collection[UUID]
 ) -> Mapping[UUID, tuple[ListedDelivery, Sequence[PackagePart]]]:
-    """Return those of the deliveries that still wait, with their separate attachments."""
+    """Return the given deliveries that are still pending, with detached attachments."""
     with transaction(engine) as connection:
-        waiting = notifications.still_waiting(connection, system_id, delivery_ids)
-        packages = {listed.delivery.package_id for listed in waiting.values()}
-        parts = parts_of_packages(connection, packages)
+        pending = notifications.still_waiting(connection, system_id, delivery_ids)
+        packages = {listed.delivery.package_id for listed in pending.values()}
+        attachments = parts_of_packages(connection, packages)
     return {
-        delivery_id: (listed, parts.get(listed.delivery.package_id, ()))
-        for delivery_id, listed in waiting.items()
+        delivery_id: (listed, attachments.get(listed.delivery.package_id, ()))
+        for delivery_id, listed in pending.items()
     }
 
 
 def find_part(engine: sa.Engine, delivery: Delivery, content_id: str) -> PackagePart:
-    """Return an attachment that is stored apart from its package.
+    """Return a detached attachment of a delivery by its content id.
 
     Raises:
         AxisError: ``part.unknown``: the delivery has no such attachment.
     """
     with transaction(engine) as connection:
-        parts = parts_of_packages(connection, [delivery.package_id])
-    for part in parts.get(delivery.package_id, ()):
-        if part.content_id == content_id:
-            return part
+        attachments = parts_of_packages(connection, [delivery.package_id])
+    for attachment in attachments.get(delivery.package_id, ()):
+        if attachment.content_id == content_id:
+            return attachment
     raise AxisError("part.unknown", delivery_id=str(delivery.id), content_id=content_id[:64])

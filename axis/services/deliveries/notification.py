@@ -1,8 +1,8 @@
-"""Publishes missing notices of deliveries, and repeats those that were never answered.
+"""Publish missing delivery notices, and republish notices that were never confirmed.
 
-A queue that rejects notices is tried less and less often (:mod:`axis.delivery.backoff`). A delivery
-whose notice it rejected many times is parked, and released when the queue accepts notices again. A
-delivery that a system was notified of and does not confirm stays in its mailbox until it expires.
+A queue that rejects notices is retried with increasing delays (:mod:`axis.delivery.backoff`). A
+delivery whose notice was rejected many times is parked, and released when the queue accepts notices
+again. A notified delivery that the system does not confirm stays in its mailbox until it expires.
 """
 
 from __future__ import annotations
@@ -51,8 +51,8 @@ from axis.store.systems import (
 log = logging.getLogger(__name__)
 
 NOT_TAKEN = "not-taken"
-#: Reason of deliveries parked because their system did not confirm them; released like the others,
-#: since a system's silence must not end a delivery.
+#: The reason of deliveries that were parked because their system did not confirm them. They are
+#: released like other parked deliveries, because a system's silence must not end a delivery.
 NOT_CONFIRMED = "not-confirmed"
 SET_ASIDE = (NOT_TAKEN, NOT_CONFIRMED)
 
@@ -64,22 +64,23 @@ def chance() -> float:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Notifier:
-    """Publishes notices of deliveries from the database to the systems' queues."""
+    """A publisher of delivery notices from the database to the systems' queues."""
 
     engine: sa.Engine
     publisher: Publisher
-    channel: Channel  #: for asking the length of a queue
+    channel: Channel  #: for querying the length of a queue
     sealer: Sealer
     settings: ClockSettings
     clock: Callable[[], datetime]
     chance: Callable[[], float] = chance
 
     async def round(self, systems: Collection[str]) -> int:
-        """Publish what is due to each of ``systems`` that is not backing off; return how many.
+        """Publish due notices to the systems that are not backing off, and return the count.
 
         Raises:
             DatabaseUnavailableError: try again.
-            BusUnavailableError: RabbitMQ took no notice of a system, and its queue is not full.
+            BusUnavailableError: RabbitMQ accepted none of a system's notices, and its queue is not
+                full.
         """
         due, health = await asyncio.to_thread(self._due, systems)
         count = 0
@@ -93,7 +94,7 @@ class Notifier:
             return due, dict(healths(connection))
 
     async def _notify(self, system_id: str, health: Health) -> int:
-        """Publish what one system lacks; return how many notices its queue accepted."""
+        """Publish a system's missing notices, and return how many its queue accepted."""
         state = circuit(health, now=self.clock())
         if state is Circuit.OPEN:
             return 0
@@ -109,12 +110,12 @@ class Notifier:
         failures = [error for error in results if error is not None]
         if len(failures) == len(results) and not any(_is_the_queues(error) for error in failures):
             raise BusUnavailableError(reason=str(failures[0].facts.get("reason")))
-        # 3. Record. After a crash before this, the notices are published once more.
+        # 3. Record the results. After a crash before this, the notices are published again.
         await asyncio.to_thread(self._record, system_id, health, due, results)
         return len(results) - len(failures)
 
     def _never_notified(self, system_id: str, limit: int) -> list[PendingNotification]:
-        """Return deliveries without a notice; if there are none, release parked ones."""
+        """Return a system's deliveries that lack a notice, or else release its parked ones."""
         now = self.clock()
         before = now - timedelta(seconds=self.settings.untold_after_s)
         with transaction(self.engine) as connection:
@@ -127,10 +128,10 @@ class Notifier:
             return pending_notifications(connection, deliveries=ids) if ids else []
 
     async def _unconfirmed(self, system_id: str, limit: int) -> list[PendingNotification]:
-        """Return deliveries that were notified and not confirmed; none while a notice is queued."""
+        """Return notified but unconfirmed deliveries, unless notices are still queued."""
         for lane in Lane:
-            answer = await self.channel.queue_declare(system_queue(system_id, lane), passive=True)
-            if answer.message_count:
+            declared = await self.channel.queue_declare(system_queue(system_id, lane), passive=True)
+            if declared.message_count:
                 return []  # the system is slow or offline; its notices are still in the queue
         return await asyncio.to_thread(self._read_unconfirmed, system_id, limit)
 
@@ -150,28 +151,28 @@ class Notifier:
         with transaction(self.engine) as connection:
             locked = lock_deliveries(connection, [notification.delivery.id for notification in due])
             changed: list[Delivery] = []
-            spent: list[Delivery] = []
+            exhausted: list[Delivery] = []
             for notification, error in zip(due, results, strict=True):
                 delivery = locked[notification.delivery.id]
                 if delivery.state not in {State.ROUTED, State.OFFERED, State.FETCHED}:
-                    continue  # taken, recalled or ended meanwhile
-                again = notification.delivery.offered_at is not None
+                    continue  # confirmed, recalled or otherwise ended meanwhile
+                is_repeat = notification.delivery.offered_at is not None
                 if error is None:
-                    tries = delivery.tries + 1 if again else 0
+                    tries = delivery.tries + 1 if is_repeat else 0
                     state = State.OFFERED if delivery.state is State.ROUTED else delivery.state
                     delivery = replace(delivery, offered_at=now, tries=tries, state=state)
                 else:
                     delivery = replace(delivery, tries=delivery.tries + 1)
                 changed.append(delivery)
                 if error is not None and delivery.tries >= self.settings.tries:
-                    spent.append(delivery)
+                    exhausted.append(delivery)
             save_deliveries(connection, changed)
-            _step(connection, spent, Event.PARK, self.sealer, now, reason=NOT_TAKEN)
+            _step(connection, exhausted, Event.PARK, self.sealer, now, reason=NOT_TAKEN)
             failures = [error for error in results if error is not None]
             if failures:
-                worse = failed(health, pace_of(self.settings), now=now, chance=self.chance)
+                degraded = failed(health, pace_of(self.settings), now=now, chance=self.chance)
                 reason = str(failures[0].facts.get("reason"))
-                save_health(connection, system_id, worse, reason)
+                save_health(connection, system_id, degraded, reason)
                 log.warning(
                     "a queue accepts nothing", extra={"system": system_id, "reason": reason}
                 )
@@ -186,21 +187,21 @@ def systems_to_notify(
     settings: ClockSettings,
     now: datetime,
 ) -> list[str]:
-    """Return those of ``systems`` that lack notices, in order, whether or not they back off."""
-    waits = waiting_systems(
+    """Return the given systems that need notices, sorted, including any in backoff."""
+    pending = waiting_systems(
         connection,
         systems,
         untold=now - timedelta(seconds=settings.untold_after_s),
         unanswered=now - timedelta(seconds=settings.unanswered_after_s),
     )
     parked = [s for s in systems_with_parked(connection, SET_ASIDE) if s in systems]
-    return sorted({*waits, *parked})
+    return sorted({*pending, *parked})
 
 
 async def publish_notices(
     publisher: Publisher, system_id: str, notifications: Sequence[PendingNotification]
 ) -> Sequence[PublishUnconfirmedError | None]:
-    """Publish notices of deliveries to a system's queues; return for each None or its error."""
+    """Publish delivery notices to a system's queues, and return None or an error for each."""
     return await publisher.publish_all(
         (
             DELIVERY_EXCHANGE,
@@ -212,7 +213,7 @@ async def publish_notices(
 
 
 def pace_of(settings: ClockSettings | CourierSettings) -> Pace:
-    """Return how soon and how often a system that accepts nothing is tried again."""
+    """Build the retry policy for systems that accept no notifications."""
     return Pace(
         first=timedelta(seconds=settings.retry_first_s),
         most=timedelta(seconds=settings.retry_most_s),
@@ -229,15 +230,15 @@ def _step(
     *,
     reason: str | None,
 ) -> list[Delivery]:
-    moved = [
+    transitions = [
         move(delivery, event, sealer=sealer, now=at, reason=reason)
         for delivery, at in in_turn(deliveries, now)
     ]
-    append(connection, [step.entry for step in moved if step.entry is not None])
-    save_deliveries(connection, [step.delivery for step in moved])
-    return [step.delivery for step in moved]
+    append(connection, [step.entry for step in transitions if step.entry is not None])
+    save_deliveries(connection, [step.delivery for step in transitions])
+    return [step.delivery for step in transitions]
 
 
 def _is_the_queues(error: PublishUnconfirmedError) -> bool:
-    """Tell whether the queue rejected a notice because it is full; else RabbitMQ is unavailable."""
+    """Return whether a notice failed because of a full queue rather than a broker outage."""
     return isinstance(error.__cause__, aiormq.exceptions.DeliveryError)

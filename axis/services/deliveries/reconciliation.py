@@ -1,8 +1,9 @@
-"""Compare a system's register with its deliveries in the database.
+"""Compare an office's document register with the deliveries to its system.
 
-The register is a list as an office saves it. A line identifies a document by ``delivery_id``, by
-``sha256`` of the exact bytes, or by ``document_id``; the first non-empty column is used. A register
-without these columns, such as a book of incoming documents, is compared by number and notation.
+The register is a table as the office saves it. A line identifies a document by ``delivery_id``, by
+the ``sha256`` of its exact bytes, or by ``document_id``. The first non-empty column is used. A
+register without these columns, such as a book of incoming documents, is compared by number and
+notation.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from axis.store.deliveries import given_to
 from axis.store.engine import transaction
 
 _COLUMNS: Final = ("delivery_id", "sha256", "document_id")
-#: Also the headings of the axis's own exports.
+#: Alternative column headings, including the headings of the axis's own exports.
 _NAMES: Final = {
     "delivery_id": "mã lượt gửi; mã lượt nhận",
     "sha256": "mã băm; mã băm gói tin; body",
@@ -36,13 +37,13 @@ _NAMES: Final = {
 
 
 class RegisterRefusedError(TableRefusedError):
-    """A register cannot be read; ``problems`` says why."""
+    """A document register cannot be read; ``problems`` lists the reasons."""
 
     code = "reconcile.unreadable"
 
 
 class Difference(StrEnum):
-    """The kinds of differences."""
+    """A kind of discrepancy between an office's register and the recorded deliveries."""
 
     MISSING = "missing"  #: the axis has a confirmation, but the register has no line
     UNCONFIRMED = "unconfirmed"  #: in the register, but not confirmed to the axis yet
@@ -53,7 +54,7 @@ class Difference(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Registered:
-    """One line of an office's register."""
+    """One line of an office's document register."""
 
     line: int
     column: str
@@ -62,7 +63,7 @@ class Registered:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeliveredDocument:
-    """One delivery to the system, from the database."""
+    """A delivery as recorded in the database, for comparison with an office's register."""
 
     delivery_id: str
     sha256: str
@@ -74,20 +75,20 @@ class DeliveredDocument:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Comparison:
-    """What a comparison found."""
+    """The result of comparing an office's register with the recorded deliveries."""
 
     differences: list[Found]
-    lines: int  #: in the register
-    deliveries: int  #: to the system in the period
-    remarks: tuple[Refusal, ...]  #: how the register was read
+    lines: int  #: the number of lines in the register
+    deliveries: int  #: the number of deliveries to the system in the period
+    remarks: tuple[Refusal, ...]  #: notes on how the register was parsed
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Found:
-    """One difference."""
+    """One discrepancy between an office's register and the recorded deliveries."""
 
     difference: Difference
-    name: str  #: its name in the register or at the axis
+    name: str  #: the document's identifier in the register or at the axis
     line: int | None  #: line number in the register
     given: DeliveredDocument | None
 
@@ -101,7 +102,7 @@ def reconcile(
     since: datetime | None,
     until: datetime | None,
 ) -> Comparison:
-    """Compare a register with what was routed to the system in a period.
+    """Compare a document register with the deliveries routed to a system in a period.
 
     Raises:
         RegisterRefusedError: the register cannot be read.
@@ -110,7 +111,7 @@ def reconcile(
     lines, remarks = read_register(register, source=source)
     with transaction(engine) as connection:
         rows = given_to(connection, system_id, since=since, until=until)
-    given = [
+    delivered = [
         DeliveredDocument(
             delivery_id=str(row.id),
             sha256=bytes(row.digest).hex(),
@@ -122,15 +123,17 @@ def reconcile(
         for row in rows
     ]
     return Comparison(
-        differences=compare(lines, given),
+        differences=compare(lines, delivered),
         lines=len(lines),
-        deliveries=len(given),
+        deliveries=len(delivered),
         remarks=remarks,
     )
 
 
 def read_register(data: bytes, *, source: str) -> tuple[list[Registered], tuple[Refusal, ...]]:
-    """Return the lines of a register, and remarks; lines without any known column are left out.
+    """Parse a document register, and return its lines and the parser's remarks.
+
+    Lines without a value in any known column are omitted.
 
     Raises:
         RegisterRefusedError: it has no known column, or a line cannot be read.
@@ -152,14 +155,17 @@ def read_register(data: bytes, *, source: str) -> tuple[list[Registered], tuple[
 
 
 def compare(register: Sequence[Registered], given: Sequence[DeliveredDocument]) -> list[Found]:
-    """Return the differences: first those of the register, in the order of its lines. Pure."""
+    """Return the discrepancies between register lines and deliveries, in line order.
+
+    Confirmed deliveries that are missing from the register come last.
+    """
     known: dict[tuple[str, str], list[DeliveredDocument]] = {}
     for delivery in given:
         for column in (*_COLUMNS, "sign"):
             value = comparable(getattr(delivery, column) or "")
             known.setdefault((column, value), []).append(delivery)
     differences: list[Found] = []
-    had: Counter[str] = Counter()
+    match_counts: Counter[str] = Counter()
     for entry in register:
         matches = known.get((entry.column, comparable(entry.value)))
         if not matches:
@@ -167,10 +173,10 @@ def compare(register: Sequence[Registered], given: Sequence[DeliveredDocument]) 
             continue
         # Several deliveries may have the same name; assign each line to one without a line yet.
         delivery = min(
-            matches, key=lambda match: (had[match.delivery_id], match.state is not CONFIRMED)
+            matches, key=lambda match: (match_counts[match.delivery_id], match.state is not CONFIRMED)
         )
-        had[delivery.delivery_id] += 1
-        if had[delivery.delivery_id] > 1:
+        match_counts[delivery.delivery_id] += 1
+        if match_counts[delivery.delivery_id] > 1:
             differences.append(_found(Difference.TWICE, entry, delivery))
         elif delivery.state in _ON_THEIR_WAY:
             differences.append(_found(Difference.UNCONFIRMED, entry, delivery))
@@ -184,7 +190,7 @@ def compare(register: Sequence[Registered], given: Sequence[DeliveredDocument]) 
             given=delivery,
         )
         for delivery in given
-        if delivery.state is CONFIRMED and not had[delivery.delivery_id]
+        if delivery.state is CONFIRMED and not match_counts[delivery.delivery_id]
     ]
     return differences
 

@@ -1,8 +1,8 @@
-"""Reminds receivers of late deliveries, and escalates them to the operator's contact.
+"""Remind recipients of late deliveries, and escalate to the operator's contact.
 
-A reminder is written to the ledger and to the log, once for each delivery and kind; a reminder that
-an answer is due soon, once for each due date. Whoever forwards reminders by mail reads the log:
-this module sends no mail.
+A reminder is written to the ledger and to the log, once for each delivery and kind. A reminder that
+a reply is due soon is written once for each due date. This module sends no mail, so a mail
+forwarder must read the log.
 """
 
 from __future__ import annotations
@@ -38,14 +38,14 @@ log = logging.getLogger(__name__)
 
 REMIND: Final = "remind"
 ESCALATE: Final = "escalate"
-DUE: Final = "due-soon"  #: an answer is due soon
+DUE: Final = "due-soon"  #: a reply is due soon
 CHUNK: Final = 500
 
 
 def _kind_due(
     request: Assignment, known: Mapping[str, datetime], days: Workdays, before: int
 ) -> str | None:
-    """Return the kind of reminder for a due date; None if there was one for this date already.
+    """Return the reminder kind for a due date, or None if that reminder was already sent.
 
     A postponed due date gets a reminder of its own, unless the last one was at most ``before``
     working days before it.
@@ -62,7 +62,7 @@ def _kind_due(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Reminders:
-    """Sends the scheduler's reminders and escalations."""
+    """The scheduler task that sends reminders and escalations."""
 
     engine: sa.Engine
     settings: ClockSettings
@@ -71,15 +71,15 @@ class Reminders:
     days: Workdays = field(default_factory=Workdays)
 
     def round(self, directory: Directory, types: TypeRegistry) -> int:
-        """Send the reminders and escalations that are due; return how many.
+        """Send the reminders and escalations that are due, and return their number.
 
         Raises:
             DatabaseUnavailableError: the next round does the rest.
         """
         wait = timedelta(hours=self.settings.escalate_hours)
         late = sum(
-            self._remind_late(kind, lane, more, directory)
-            for kind, more in ((REMIND, timedelta(0)), (ESCALATE, wait))
+            self._remind_late(kind, lane, extra_delay, directory)
+            for kind, extra_delay in ((REMIND, timedelta(0)), (ESCALATE, wait))
             for lane in Lane
         )
         return late + self._remind_due_soon(directory, types)
@@ -89,18 +89,18 @@ class Reminders:
         now, count = self.clock(), 0
         with transaction(self.engine) as connection:
             for rules in types.reminding():
-                assert rules.deadline is not None  # noqa: S101  those that remind have one
+                assert rules.deadline is not None  # noqa: S101  reminders need a deadline
                 before = rules.deadline.remind_days
                 until = self.days.later(now, before)
                 due = due_between(connection, rules, since=now, until=until, as_of=now)
-                waiting = {
+                unanswered = {
                     request.delivery_id: request
                     for request in due
                     if request.answered_at is None and request.state not in OVER
                 }
-                known = reminders_of(connection, waiting)
+                known = reminders_of(connection, unanswered)
                 kinds: dict[str, set[UUID]] = {}
-                for delivery_id, request in waiting.items():
+                for delivery_id, request in unanswered.items():
                     kind = _kind_due(request, known.get(delivery_id, {}), self.days, before)
                     if kind is not None:
                         kinds.setdefault(kind, set()).add(delivery_id)
@@ -112,7 +112,7 @@ class Reminders:
                     count += self._record(connection, ordered, kind, DUE, directory, now)
         return count
 
-    def _remind_late(self, kind: str, lane: Lane, more: timedelta, directory: Directory) -> int:
+    def _remind_late(self, kind: str, lane: Lane, extra_delay: timedelta, directory: Directory) -> int:
         now = self.clock()
         express = timedelta(minutes=self.settings.late_express_minutes)
         # Deliveries routed after this cannot be late; for the others, working days decide.
@@ -121,9 +121,9 @@ class Reminders:
             late = [
                 delivery
                 for delivery in unreminded(
-                    connection, kind, lane, before=now - earliest - more, limit=CHUNK
+                    connection, kind, lane, before=now - earliest - extra_delay, limit=CHUNK
                 )
-                if due_at(lane, delivery.routed_at, express=express, days=self.days) + more <= now
+                if due_at(lane, delivery.routed_at, express=express, days=self.days) + extra_delay <= now
             ]
             return self._record(connection, late, kind, f"late-{kind}", directory, now)
 
@@ -145,7 +145,8 @@ class Reminders:
                     at=now,
                     package_id=delivery.package_id,
                     delivery_id=delivery.id,
-                    occurrence=f"{kind} {delivery.last_entry}",  # again after it was sent again
+                    # repeated if the delivery is resent
+                    occurrence=f"{kind} {delivery.last_entry}",
                     prev=delivery.last_entry,
                     reason=reason,
                     recipient=delivery.address,
@@ -173,7 +174,7 @@ class Reminders:
         """
         record = None
         if kind != ESCALATE:
-            way = route_now(delivery, directory, now)
-            record = directory.record(way.delivery.office_id)
+            route = route_now(delivery, directory, now)
+            record = directory.record(route.delivery.office_id)
         contact = in_force(record.contacts, micros(now)) if record else None
         return (contact.email if contact else "") or self.settings.contact

@@ -1,8 +1,8 @@
-"""Rebuilds the receivers' queues from the database, after RabbitMQ has lost them.
+"""Rebuild the receivers' queues from the database after RabbitMQ has lost them.
 
-A notice that is still in a queue is then delivered twice; receivers recognise it by the delivery's
-id. The intake queue cannot be rebuilt and need not be: what was in it has no receipt, and its
-senders send again.
+A notice that is still in a queue is then delivered twice, and receivers recognise it by the
+delivery id. The intake queue cannot be rebuilt and does not need to be, because its packages have
+no receipt and their senders will resend them.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ CHUNK: Final = 1000
 
 @dataclass(slots=True)
 class Requeued:
-    """The result for one system."""
+    """The numbers of republished and unconfirmed notices for one system."""
 
     system_id: str
     told: int = 0
@@ -47,15 +47,15 @@ async def requeue(
     clock: Callable[[], datetime],
     told: Callable[[int], None] = lambda _count: None,
 ) -> list[Requeued]:
-    """Publish a notice of every open delivery to the queues of ``systems``; purge nothing.
+    """Republish a notice for every open delivery of ``systems``, without purging queues.
 
-    ``told`` is called after each chunk with the number of its deliveries.
+    The progress callback ``told`` is called after each batch with its number of deliveries.
 
     Raises:
         BusUnavailableError: RabbitMQ cannot be reached.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    done = []
+    system_results = []
     async with connected(amqp.url, name="axis requeue") as connection:
         channel = await open_channel(connection, confirms=True)
         await declare_topology(channel)
@@ -76,8 +76,8 @@ async def requeue(
                 result.told += len(offered)
                 result.untold += len(chunk) - len(offered)
                 told(len(chunk))
-            done.append(result)
-    return done
+            system_results.append(result)
+    return system_results
 
 
 def _read(engine: sa.Engine, system_id: str, last: Delivery | None) -> list[PendingNotification]:

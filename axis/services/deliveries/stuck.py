@@ -1,4 +1,4 @@
-"""Finds the deliveries that operators act on, and says why they are not confirmed.
+"""Find stuck deliveries for operators, and explain why they are not confirmed.
 
 Every function raises ``DatabaseUnavailableError`` if the database cannot be reached.
 """
@@ -51,7 +51,7 @@ __all__ = [
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Stuck:
-    """Deliveries that need an operator; if there are none, how many are under way."""
+    """The deliveries that need an operator, or else the number of deliveries in transit."""
 
     deliveries: Sequence[Found]  #: the oldest first
     why: Mapping[UUID, Why]  #: by delivery
@@ -59,7 +59,7 @@ class Stuck:
     names: Mapping[str, str]  #: of the addressed offices, by code
     packages: Sequence[UnjudgedPackage]  #: set aside by an internal error, before any delivery
     under_way: int
-    oldest: datetime | None  #: when the oldest delivery under way was routed
+    oldest: datetime | None  #: when the oldest delivery in transit was routed
 
 
 def list_stuck(
@@ -71,11 +71,11 @@ def list_stuck(
     lang: Lang,
     limit: int,
 ) -> Stuck:
-    """Return the unconfirmed deliveries that match a filter, at most ``limit``.
+    """Return up to ``limit`` unconfirmed deliveries that match a filter.
 
-    With an empty filter, these are the deliveries that do not proceed by themselves, or too slowly:
-    they are held or parked, or their system's queue rejects notices, or they are late (express ones
-    after ``late_express_minutes``, others after ``escalate_hours``).
+    An empty filter selects the deliveries that are held, parked or late, or whose system's queue
+    rejects notices. Express deliveries are late after ``late_express_minutes``, others after
+    ``escalate_hours``.
     """
     is_default = not chosen.facts()
     if is_default:
@@ -98,7 +98,7 @@ def list_stuck(
 
 
 def in_need(clock: ClockSettings, now: datetime) -> Late:
-    """Return the times before which unconfirmed deliveries were routed if they are late."""
+    """Return for each lane the routing time before which an open delivery counts as late."""
     return Late(
         express=now - timedelta(minutes=clock.late_express_minutes),
         normal=now - timedelta(hours=clock.escalate_hours),
@@ -112,10 +112,10 @@ def find_deliveries(engine: sa.Engine, chosen: Filter, *, limit: int) -> list[Fo
 
 
 def demand_deliveries(engine: sa.Engine, ids: Collection[UUID]) -> None:
-    """Check that there are deliveries with these ids.
+    """Raise an error unless all the given delivery ids exist.
 
     Raises:
-        AxisError: ``delivery.no-id``: one of them is not the id of a delivery.
+        AxisError: ``delivery.no-id``: an id does not belong to any delivery.
     """
     with transaction(engine) as connection:
         for absent in absent_ids(connection, ids):
@@ -123,7 +123,7 @@ def demand_deliveries(engine: sa.Engine, ids: Collection[UUID]) -> None:
 
 
 def demand_address(engine: sa.Engine, code: str) -> None:
-    """Check that documents can be addressed to a code, or could be in the past.
+    """Raise an error unless an office code is or once was a valid address.
 
     Raises:
         RecipientUnknownError: no office has or ever had it.
@@ -134,10 +134,10 @@ def demand_address(engine: sa.Engine, code: str) -> None:
 
 
 def demand_document(engine: sa.Engine, name: str) -> None:
-    """Check that a document has this DocumentId, number/notation or id.
+    """Raise an error unless a document has this DocumentId, number/notation or id.
 
     Raises:
-        AxisError: ``document.unknown``: there is none.
+        AxisError: ``document.unknown``: no document has this name.
     """
     with transaction(engine) as connection:
         if not packages_called(connection, name.strip()):
@@ -145,7 +145,7 @@ def demand_document(engine: sa.Engine, name: str) -> None:
 
 
 def polling_systems(engine: sa.Engine, system_ids: Collection[str]) -> list[str]:
-    """Return those of the systems that poll: notifying them has no effect."""
+    """Return the given systems that poll for deliveries and therefore get no notices."""
     with transaction(engine) as connection:
         systems = systems_named(connection, system_ids)
     return sorted(key for key, system in systems.items() if system.receives_by not in QUEUED)
@@ -154,10 +154,10 @@ def polling_systems(engine: sa.Engine, system_ids: Collection[str]) -> list[str]
 def count_unconfirmed(
     engine: sa.Engine, system_ids: Collection[str]
 ) -> tuple[Mapping[str, int], int]:
-    """Return what is lost if RabbitMQ loses its data, for these systems or, if empty, for all.
+    """Count the deliveries and packages that a loss of RabbitMQ's data would affect.
 
-    These are the number of unconfirmed deliveries by system, for those that have queues, and the
-    number of packages that the systems sent and that have no verdict.
+    Return the number of unconfirmed deliveries of each system that has queues, and the number of
+    pending packages that the systems sent. An empty ``system_ids`` selects all systems.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.

@@ -1,4 +1,4 @@
-"""Counts the deliveries that operators act on, by cause, system, office or province.
+"""Count stuck deliveries by cause, system, office or province.
 
 Every function raises ``DatabaseUnavailableError`` if the database cannot be reached.
 """
@@ -37,7 +37,7 @@ __all__ = ["SET_ASIDE", "By", "Count", "Group", "Totals", "count_stuck", "office
 
 
 class By(StrEnum):
-    """What the deliveries of a group have in common."""
+    """The attribute by which stuck deliveries are grouped."""
 
     CAUSE = "cause"
     SYSTEM = "system"
@@ -55,7 +55,7 @@ _NOT_JUDGED: Final = Cause(
     next_vi="khắc phục lỗi mà `axis doctor` nêu, rồi cho kiểm tra lại: axis requeue",
 )
 
-#: The action that helps most, for causes that do not end by themselves.
+#: The recommended operator action for each cause that does not resolve itself.
 _ACTS: Final[Mapping[str, Act]] = {
     "divided": Act.REDIRECT,
     "rule": Act.REDIRECT,
@@ -72,20 +72,20 @@ _ACTS: Final[Mapping[str, Act]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Group:
-    """Deliveries with the same cause, system, office or province."""
+    """A group of stuck deliveries with the same cause, system, office or province."""
 
     count: Count
-    code: str | None  #: of the cause, system, office or province; None: they have none
+    code: str | None  #: of the cause, system, office or province; None if there is none
     name: str | None  #: of the system, office or province
     cause: Cause | None = None
-    act: Act | None = None  #: what an operator can do about all of them
-    contact: ContactFact | None = None  #: of the office, or of the nearest above it
+    act: Act | None = None  #: the recommended operator action for the whole group
+    contact: ContactFact | None = None  #: of the office, or of its nearest parent
     contact_of: str = ""  #: the name of the office that has the contact
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Totals:
-    """Groups of deliveries, the largest first, and all of them together."""
+    """Groups of stuck deliveries, largest first, with their overall count."""
 
     groups: Sequence[Group]
     all: Count
@@ -101,11 +101,12 @@ def count_stuck(
     directory: Directory | None = None,
     is_brief: bool = False,
 ) -> Totals:
-    """Count the deliveries that :func:`axis.services.deliveries.stuck.list_stuck` would list.
+    """Count the stuck deliveries that match a filter, by group.
 
-    Groups are ordered by their deliveries, then by the urgent ones, then by age. The directory is
-    loaded if it is needed and the caller has none. With ``is_brief``, a document in several groups
-    counts several times in the sum, which saves a query.
+    These are the deliveries that :func:`axis.services.deliveries.stuck.list_stuck` would list.
+    Groups are ordered by their number of deliveries, then of urgent deliveries, then by age. The
+    directory is loaded if it is needed and the caller passes none. With ``is_brief``, a document in
+    several groups counts several times in the total, which saves a query.
     """
     is_default = not chosen.facts()
     if is_default:
@@ -126,7 +127,7 @@ def count_stuck(
 
 
 def offices_below(directory: Directory, office_ids: Collection[str]) -> tuple[str, ...]:
-    """Return the ids of offices and of all that are or were below them."""
+    """Return the ids of the given offices and of all their current or former subordinates."""
     found, new = set[str](), set(office_ids)
     while new:
         found |= new
@@ -174,7 +175,7 @@ def _sum(counts: Sequence[Count]) -> Count:
 def _of_directory(
     connection: sa.Connection, chosen: Filter, by: By, directory: Directory, now: datetime
 ) -> list[Group]:
-    """Count by system, office or province, with the names of the directory."""
+    """Count deliveries by system, office or province, using names from the directory."""
     if by is By.SYSTEM:
         return [_of_system(count, directory) for count in count_by_system(connection, chosen)]
     offices = count_by_office(connection, chosen)
@@ -206,10 +207,10 @@ def _of_directory(
 
 def _of_system(count: Count, directory: Directory) -> Group:
     system = directory.system(count.key) if count.key else None
-    is_away = count.key is None or (system is not None and not system.connected)
+    is_disconnected = count.key is None or (system is not None and not system.connected)
     return Group(
         count=count,
         code=count.key,
         name=system.name if system else None,
-        cause=CAUSES["no-system"] if is_away else None,
+        cause=CAUSES["no-system"] if is_disconnected else None,
     )

@@ -1,4 +1,4 @@
-"""Raise alarms, and what operators do with them: list, acknowledge, silence and end them.
+"""Raise, list, acknowledge, silence and resolve alarms.
 
 Every function raises ``DatabaseUnavailableError`` if the database cannot be reached.
 """
@@ -19,7 +19,7 @@ from axis.store.engine import transaction
 
 
 def raise_alarm(engine: sa.Engine, refusal: Refusal, subject: str, *, now: datetime) -> None:
-    """Record that something needs an operator; a repeated alarm is counted."""
+    """Record an alarm for the operators, or count it again if it is already active."""
     with transaction(engine) as connection:
         alarms.raise_alarm(connection, refusal, subject, at=now)
 
@@ -27,18 +27,18 @@ def raise_alarm(engine: sa.Engine, refusal: Refusal, subject: str, *, now: datet
 def list_alarms(
     engine: sa.Engine, *, now: datetime, over: bool = False
 ) -> tuple[list[tuple[AlarmRecord, Care | None]], list[Silence]]:
-    """Return the active alarms, each with who was notified, and the silences in force.
+    """Return the active alarms with their notification state, and the active silences.
 
-    With ``over``, alarms that ended are included.
+    With ``over``, resolved alarms are included.
     """
     with transaction(engine) as connection:
-        cares, silences = alarms.cares(connection), alarms.silences(connection, at=now)
+        alert_states, silences = alarms.cares(connection), alarms.silences(connection, at=now)
         listed = alarms.alarms(connection, over=over)
-    return [(alarm, _care_of(alarm, cares)) for alarm in listed], silences
+    return [(alarm, _care_of(alarm, alert_states)) for alarm in listed], silences
 
 
 def list_messages(engine: sa.Engine) -> list[Message]:
-    """Return the last alert messages, the newest first."""
+    """Return the most recent alert messages, newest first."""
     with transaction(engine) as connection:
         return alarms.messages(connection)
 
@@ -46,20 +46,22 @@ def list_messages(engine: sa.Engine) -> list[Message]:
 def acknowledge_alarm(
     engine: sa.Engine, code: str, subject: str, *, who: str, why: str | None, now: datetime
 ) -> None:
-    """Record that a person handles an alarm; it sends no more alerts until it is over.
+    """Acknowledge an alarm, which stops its alerts until it is resolved.
 
     Raises:
         AxisError: ``alert.unknown``: no such alarm is active.
     """
     with transaction(engine) as connection:
         alarm = _active_alarm(connection, code, subject)
-        care = _care_of(alarm, alarms.cares(connection))
-        care = care or Care(code=code, subject=subject, first_at=alarm.first_at)
-        alarms.save_care(connection, replace(care, acked_at=now, acked_by=who, why=why))
+        alert_state = _care_of(alarm, alarms.cares(connection))
+        alert_state = alert_state or Care(code=code, subject=subject, first_at=alarm.first_at)
+        alarms.save_care(connection, replace(alert_state, acked_at=now, acked_by=who, why=why))
 
 
 def end_alarm(engine: sa.Engine, code: str, subject: str, *, now: datetime) -> None:
-    """Record that an alarm is over; it is raised again if its cause persists.
+    """Mark an alarm as resolved.
+
+    It is raised again if its cause persists.
 
     Raises:
         AxisError: ``alert.unknown``: no such alarm is active.
@@ -79,7 +81,7 @@ def silence_alarms(
     why: str | None,
     now: datetime,
 ) -> UUID:
-    """Suppress alerts until a time; return the id of this silence.
+    """Suppress matching alerts until a given time, and return the id of the silence.
 
     ``code`` and ``subject`` are patterns with ``*``.
     """
@@ -92,13 +94,13 @@ def silence_alarms(
 
 
 def end_silence(engine: sa.Engine, silence_id: UUID, *, now: datetime) -> bool:
-    """End a silence; return False if it is not in force."""
+    """End an alert silence, and return False if it was not active."""
     with transaction(engine) as connection:
         return alarms.end_silence(connection, silence_id, at=now)
 
 
 def add_messages(engine: sa.Engine, messages: Iterable[Message]) -> None:
-    """Store alert messages; the scheduler sends them when they are due."""
+    """Store alert messages for the scheduler to send when they are due."""
     with transaction(engine) as connection:
         alarms.add_messages(connection, messages)
 
@@ -111,6 +113,6 @@ def _active_alarm(connection: sa.Connection, code: str, subject: str) -> AlarmRe
 
 
 def _care_of(alarm: AlarmRecord, cares: Mapping[tuple[str, str], Care]) -> Care | None:
-    """Return what was recorded about this occurrence of an alarm, not about an earlier one."""
-    care = cares.get((alarm.code, alarm.subject))
-    return care if care is not None and care.first_at == alarm.first_at else None
+    """Return the notification state of the current occurrence of an alarm, or None."""
+    alert_state = cares.get((alarm.code, alarm.subject))
+    return alert_state if alert_state is not None and alert_state.first_at == alarm.first_at else None

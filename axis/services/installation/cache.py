@@ -1,4 +1,4 @@
-"""Keeps a value of the database in memory, and asks for a newer one at most once a second."""
+"""Cache a database value in memory, and check for changes at most once a second."""
 
 from __future__ import annotations
 
@@ -14,26 +14,29 @@ FRESH_S: Final = 1.0
 
 
 class Cached(Generic[T]):
-    """A value that is reloaded when it has changed.
+    """A cached database value that is reloaded when it changes.
 
     Args:
-        reload: returns the current value; it gets the last one, which it returns if nothing has
-            changed, and None at first.
+        reload: returns the current value. It receives the previous value, or None on the first
+            call, and returns that value if nothing has changed.
     """
 
     def __init__(self, reload: Callable[[T | None], T]) -> None:
         self._reload = reload
         self._asked_at = float("-inf")
         self._turn = threading.Lock()
-        self.last: T | None = None  #: without a query; None before the first one
+        self.last: T | None = None  #: the cached value; None before the first load
 
     @property
     def is_fresh(self) -> bool:
-        """Whether :meth:`current` returns without a query."""
+        """Whether the cached value is recent enough to be returned without a query."""
         return time.monotonic() - self._asked_at < FRESH_S
 
     def current(self) -> T:
-        """Return the current value; call it in a thread, because it may wait for the database."""
+        """Return the cached value, reloading it if it is stale.
+
+        Call this in a thread, because it may wait for the database.
+        """
         with self._turn:
             now = time.monotonic()
             if self.last is None or now - self._asked_at >= FRESH_S:

@@ -1,4 +1,4 @@
-"""Read and create the ledger's key files; files that others may read are refused."""
+"""Read and create the ledger's key files, refusing files that other users can read."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def read_key_file(path: Path) -> bytes:
 
     Raises:
         AxisError: ``ledger.key-unreadable``: the file is missing or cannot be read.
-        AxisError: ``ledger.key-open``: others than its owner have access to it.
+        AxisError: ``ledger.key-open``: users other than its owner have access to it.
     """
     try:
         with path.open("rb") as file:
@@ -41,7 +41,7 @@ def read_key_file(path: Path) -> bytes:
 
 
 def write_key_file(path: Path, content: bytes) -> None:
-    """Create a key file, durably and readable only by its owner; never replace an existing one.
+    """Durably create a key file that only its owner can read, without overwriting.
 
     Raises:
         AxisError: ``ledger.key-exists``: the file already exists.
@@ -61,7 +61,7 @@ def write_key_file(path: Path, content: bytes) -> None:
 
 
 def replace_private(path: Path, content: bytes) -> None:
-    """Write a file atomically, durably and for its owner alone, whoever could read it before."""
+    """Replace a file atomically and durably, making it readable only by its owner."""
     new = path.with_name(f".{path.name}.new")
     new.unlink(missing_ok=True)
     try:
@@ -85,7 +85,7 @@ def make_salt_key(path: Path) -> None:
 
 
 def make_notary_key(path: Path) -> None:
-    """Create a new key that checkpoints are signed with (Ed25519, PEM).
+    """Create a new Ed25519 key file (PEM) for signing checkpoints.
 
     Raises:
         AxisError: ``ledger.key-exists``: the file already exists; receipts depend on it.
@@ -97,11 +97,10 @@ def make_notary_key(path: Path) -> None:
 
 
 def read_signer(path: Path, name: str, kind: int = ED25519) -> NoteSigner:
-    """Load a key file as the signer with this name.
+    """Load an Ed25519 key file as a note signer with the given name.
 
     Raises:
-        AxisError: the file cannot be read, or others can read it
-            too.
+        AxisError: the file cannot be read, or other users can read it.
         AxisError: ``notary.key``: it does not contain an Ed25519 key.
     """
     pem = read_key_file(path)

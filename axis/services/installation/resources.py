@@ -1,4 +1,4 @@
-"""Opens what an installation works with: the database, the body store, the ledger's sealer."""
+"""Open the database, the body store and the ledger sealer of an installation."""
 
 from __future__ import annotations
 
@@ -29,27 +29,29 @@ __all__ = [
 
 
 def open_bodies(settings: Settings) -> Bodies:
-    """Return the body store of the settings.
+    """Open the configured store of package and attachment bodies.
 
     Raises:
         AxisError: it cannot be opened.
     """
-    from axis.store.bodies import opening  # most commands need no contents
+    from axis.store.bodies import opening  # most commands need no bodies
 
     return opening.open_bodies(settings)
 
 
 def open_database(url: str) -> sa.Engine:
-    """Return the database of a URL; nothing connects to it before its first use."""
+    """Return a database engine for a URL, which connects on first use."""
     return open_engine(url)
 
 
 def open_checked_database(settings: Settings, *, pool_size: int = 5) -> sa.Engine:
-    """Open the database of the settings for a process that gives receipts.
+    """Open the configured database, and check its schema version and durability.
+
+    Processes that issue receipts need these checks.
 
     Args:
-        settings: of the installation.
-        pool_size: connections that stay open.
+        settings: the settings of the installation.
+        pool_size: the number of connections that stay open.
 
     Raises:
         SchemaOutdatedError: the database schema is of another version.
@@ -62,7 +64,7 @@ def open_checked_database(settings: Settings, *, pool_size: int = 5) -> sa.Engin
 
 
 def check_database(engine: sa.Engine) -> str:
-    """Check that a commit is durable and the schema is of this version; return its revision.
+    """Check the database's durability and schema version, and return the schema revision.
 
     Raises:
         SchemaOutdatedError: the database schema is of another version.
@@ -78,14 +80,14 @@ def ping_database(engine: sa.Engine) -> None:
     """Check that the database answers and has a schema, with one short query.
 
     Raises:
-        DatabaseUnavailableError: it does not.
+        DatabaseUnavailableError: the query fails.
     """
     with reading(engine) as connection:
         connection.exec_driver_sql("select 1 from alembic_version")
 
 
 def upgrade_database(engine: sa.Engine) -> str:
-    """Create the tables, or bring them to this version; return the revision.
+    """Create or migrate the database tables, and return the schema revision.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -94,7 +96,7 @@ def upgrade_database(engine: sa.Engine) -> str:
 
 
 def open_sealer_if_readable(settings: Settings) -> Sealer | None:
-    """Return the sealer, or None where this account may not read its key or there is none."""
+    """Return the ledger sealer, or None if its key is missing or unreadable."""
     try:
         return open_sealer(settings)
     except AxisError:
@@ -102,12 +104,12 @@ def open_sealer_if_readable(settings: Settings) -> Sealer | None:
 
 
 def open_sealer(settings: Settings) -> Sealer:
-    """Return the sealer that makes the ledger entries of this installation.
+    """Load the salt key and return the sealer that creates ledger entries.
 
     Raises:
         AxisError: ``ledger.key-unreadable``: the salt key is missing; ``axis notary init`` makes
             one.
-        AxisError: ``ledger.key-open``: others than its owner may read it.
+        AxisError: ``ledger.key-open``: users other than its owner can read it.
         AxisError: ``ledger.salt-key``: it is too short.
     """
     from axis.services.installation.key_files import read_key_file
@@ -116,7 +118,7 @@ def open_sealer(settings: Settings) -> Sealer:
 
 
 def console_url(settings: Settings) -> str:
-    """Return the URL of the web console for people."""
+    """Return the public URL of the web console."""
     gateway = settings.gateway
     if gateway.url:
         return f"{gateway.url.rstrip('/')}/console"

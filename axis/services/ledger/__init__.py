@@ -1,1 +1,1 @@
-"""Sign, cosign, time stamp, verify and export the ledger, and make receipts from it."""
+"""Sign, cosign, timestamp, verify and export the ledger, and create receipts from it."""

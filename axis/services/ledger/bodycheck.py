@@ -22,7 +22,7 @@ _PREFIX: Final = "sha256:"
 def wrong_bodies(
     connection: sa.Connection, bodies: Bodies, rows: Iterable[PlainRow]
 ) -> list[Finding]:
-    """Return a finding for each accepted package in ``rows`` whose stored bytes are wrong.
+    """Return a finding for each accepted package whose stored body is missing or corrupt.
 
     Each body is read and hashed, except purged ones. The rows themselves are checked elsewhere
     (:func:`axis.ledger.row_check.examine_rows`).

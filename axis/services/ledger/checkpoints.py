@@ -22,7 +22,7 @@ from axis.store.ledger import latest_log
 
 
 class StampedCheckpoint(NamedTuple):
-    """A checkpoint with its time stamp."""
+    """A signed ledger checkpoint with its RFC 3161 timestamp."""
 
     log: int
     size: int  #: entries that the time stamp covers
@@ -42,10 +42,10 @@ def newest_log(engine: sa.Engine) -> int:
 
 
 def choose_log(connection: sa.Connection, log: int | None) -> int:
-    """Return the log that was asked for; default: the newest.
+    """Return the year of the requested log, or of the newest log by default.
 
     Raises:
-        AxisError: ``ledger.no-checkpoint``: none was asked for, and there is no log yet.
+        AxisError: ``ledger.no-checkpoint``: no log was requested, and none exists yet.
     """
     year = latest_log(connection) if log is None else log
     if year is None:
@@ -54,7 +54,7 @@ def choose_log(connection: sa.Connection, log: int | None) -> int:
 
 
 def newest_checkpoint(engine: sa.Engine, log: int | None = None) -> SignedCheckpoint:
-    """Return the newest checkpoint of a log; default: of the newest log.
+    """Return the newest checkpoint of a log, by default of the newest log.
 
     Raises:
         AxisError: ``ledger.no-checkpoint``: the log has no checkpoint yet.
@@ -65,7 +65,7 @@ def newest_checkpoint(engine: sa.Engine, log: int | None = None) -> SignedCheckp
 
 
 def signed_checkpoint(connection: sa.Connection, log: int) -> SignedCheckpoint:
-    """Return the newest checkpoint of a log.
+    """Return the newest checkpoint of a log, within a transaction.
 
     Raises:
         AxisError: ``ledger.no-checkpoint``: the log has no checkpoint yet.
@@ -107,7 +107,7 @@ def newest_signature(engine: sa.Engine) -> tuple[SignedCheckpoint | None, int]:
 
 
 def newest_timestamp(engine: sa.Engine, log: int | None = None) -> StampedCheckpoint:
-    """Return the newest time-stamped checkpoint of a log; default: of the newest log.
+    """Return the newest timestamped checkpoint of a log, by default of the newest log.
 
     Raises:
         AxisError: ``ledger.no-checkpoint``: there is no log yet.

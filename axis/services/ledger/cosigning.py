@@ -44,7 +44,7 @@ class WitnessAddress:
 
 
 def parse_witness(text: str) -> WitnessAddress:
-    """Parse ``URL VERIFIER-KEY``, as in ``[notary] witnesses``.
+    """Parse a witness from the ``URL VERIFIER-KEY`` format of ``[notary] witnesses``.
 
     Raises:
         VerifierKeyError: the key is invalid.
@@ -62,9 +62,9 @@ def ask_witnesses(
     log_key: VerifierKey,
     now: Callable[[], datetime],
 ) -> int:
-    """Ask the witnesses that have not cosigned the last checkpoint; return how many now have.
+    """Request missing cosignatures for the last checkpoint, and return how many it has.
 
-    A witness that does not respond is logged and asked again the next time.
+    A witness that does not respond is logged and retried on the next call.
 
     Raises:
         AxisError: ``notary.rolled-back``: a witness knows a larger log of ours than we do.
@@ -99,7 +99,7 @@ def _ask(
     folder: TileFolder,
     log_key: VerifierKey,
 ) -> str:
-    """Request a cosignature, verify it, and return its line.
+    """Request a cosignature from a witness, verify it, and return its signature line.
 
     Raises:
         WitnessUnusableError: the witness gives no valid cosignature now.
@@ -110,29 +110,29 @@ def _ask(
         # The witness may know a later checkpoint than we recorded, if we crashed before recording
         # it.
         proof = consistency_proof(nodes, known, last.size)
-        status, kind, answer = _post(witness, encode_request(known, proof, last.note))
-        if status != 409 or kind != _SIZE_TYPE or not answer.strip().isdecimal():
+        status, kind, response = _post(witness, encode_request(known, proof, last.note))
+        if status != 409 or kind != _SIZE_TYPE or not response.strip().isdecimal():
             break
-        said = int(answer)
-        if said > last.size:
+        witness_size = int(response)
+        if witness_size > last.size:
             raise AxisError(
-                "notary.rolled-back", expected=said, got=last.size, where=witness.key.name
+                "notary.rolled-back", expected=witness_size, got=last.size, where=witness.key.name
             )
-        if said == known:
+        if witness_size == known:
             break
-        known = said
+        known = witness_size
     if status != 200:
-        raise WitnessUnusableError(name=witness.key.name, reason=f"{status} {answer.strip()}")
+        raise WitnessUnusableError(name=witness.key.name, reason=f"{status} {response.strip()}")
     note = parse_note(last.note)
     try:
-        lines = parse_note(note.text + "\n" + answer).signatures
+        lines = parse_note(note.text + "\n" + response).signatures
         line = next(
             line
             for line in lines
             if (line.name, line.key_id) == (witness.key.name, witness.key.key_id)
         )
-        whole = Note(text=note.text, signatures=(*note.signatures, line))
-        verify_checkpoint(str(whole), log_key, [witness.key])
+        cosigned_note = Note(text=note.text, signatures=(*note.signatures, line))
+        verify_checkpoint(str(cosigned_note), log_key, [witness.key])
     except (AxisError, StopIteration) as error:
         raise WitnessUnusableError(name=witness.key.name, reason="no valid cosignature") from error
     return str(line)
@@ -143,8 +143,8 @@ def _post(witness: WitnessAddress, body: bytes) -> tuple[int, str, str]:
         f"{witness.url}/add-checkpoint", data=body, method="POST"
     )
     try:
-        with urllib.request.urlopen(request, timeout=_TIMEOUT_S) as answer:  # noqa: S310
-            return answer.status, "", answer.read(_MOST_BYTES).decode(errors="replace")
+        with urllib.request.urlopen(request, timeout=_TIMEOUT_S) as response:  # noqa: S310
+            return response.status, "", response.read(_MOST_BYTES).decode(errors="replace")
     except urllib.error.HTTPError as error:
         kind = error.headers.get_content_type()
         with error:

@@ -1,4 +1,4 @@
-"""Read entries of the ledger by their place or id."""
+"""Read ledger entries by index or id."""
 
 from __future__ import annotations
 
@@ -19,9 +19,10 @@ _CHUNK: Final = 2_000
 def list_entries(
     engine: sa.Engine, *, log: int | None = None, start: int | None = None, limit: int = 50
 ) -> Iterator[LoggedEntry]:
-    """Yield entries of a log, by default the newest, in order and in constant memory.
+    """Yield the entries of a log in order and in constant memory.
 
-    Without ``start``, an index, these are the last ones.
+    The default is the newest log. Without a ``start`` index, the last ``limit`` entries are
+    yielded.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -41,7 +42,7 @@ def list_entries(
 
 
 def find_entry(engine: sa.Engine, name: int | UUID, *, log: int | None = None) -> LoggedEntry:
-    """Return the entry with an id, or with an index in a log; default: in the newest log.
+    """Return a ledger entry by id, or by index in a log (default: the newest log).
 
     Raises:
         AxisError: ``ledger.unknown``: no log has such an entry.
@@ -57,7 +58,7 @@ def find_entry(engine: sa.Engine, name: int | UUID, *, log: int | None = None) -
 def entry_named(
     connection: sa.Connection, name: int | UUID, *, log: int | None = None
 ) -> LoggedEntry | None:
-    """Do what :func:`find_entry` does, within a transaction; None if there is no such entry."""
+    """Return a ledger entry by id or index within a transaction, or None."""
     if isinstance(name, UUID):
         return entry_by_id(connection, name)
     year = latest_log(connection) if log is None else log

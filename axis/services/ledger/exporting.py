@@ -23,7 +23,7 @@ def export_tiles(
     log: int,
     progress: Callable[[int, int], None] = lambda done, size: None,
 ) -> Checkpoint:
-    """Copy all tiles that the newest checkpoint covers; existing files are skipped.
+    """Copy all tiles that the newest checkpoint covers, skipping existing files.
 
     After an interruption, run it again to continue. The checkpoint is written last, so a folder
     with a checkpoint always contains all of its tiles.
@@ -41,15 +41,15 @@ def export_tiles(
     checkpoint = verify_checkpoint(note, key).checkpoint
     done = 0
     total = sum(1 for _ in tiles_of(checkpoint.size))
-    for part in _parts(tiles_of(checkpoint.size)):
-        missing = [tile for tile in part if not (target.path / tile.path).exists()]
+    for batch in _parts(tiles_of(checkpoint.size)):
+        missing = [tile for tile in batch if not (target.path / tile.path).exists()]
         target.write([(tile, source.read(tile)) for tile in missing])
-        done += len(part)
+        done += len(batch)
         progress(done, total)
     target.write_checkpoint(note)
     return checkpoint
 
 
 def _parts(tiles: Iterator[Tile]) -> Iterator[list[Tile]]:
-    while part := list(islice(tiles, _AT_ONCE)):
-        yield part
+    while batch := list(islice(tiles, _AT_ONCE)):
+        yield batch

@@ -1,4 +1,4 @@
-"""Create receipts: one proof file for each ledger entry about a document of an office."""
+"""Create receipts, which are proof files for the ledger entries about a document."""
 
 from __future__ import annotations
 
@@ -38,14 +38,14 @@ from axis.store.engine import reading, transaction
 from axis.store.ledger import entries_of, entry_by_id
 from axis.store.packages import package_by_id, senders_of
 
-#: Tiles whose hashes a :class:`ReceiptSource` keeps, of 37 kB each.
+#: The number of tiles, of 37 kB each, whose hashes a :class:`ReceiptSource` caches.
 TILES: Final = 256
 _ATTACHMENT_CHECK: Final = f'"event":"{Event.ATTACHMENT_CHECK}"'.encode()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Receipt:
-    """A receipt for one ledger entry; ``proof`` is None until a checkpoint covers the entry."""
+    """A receipt for one ledger entry, with a proof once a checkpoint covers the entry."""
 
     entry: LoggedEntry
     proof: Proof | None
@@ -78,10 +78,10 @@ def receipts_of(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReceiptPage:
-    """Some of the receipts of a package, in the order of the log."""
+    """One page of the receipts of a package, in log order."""
 
     receipts: list[Receipt]
-    count: int  #: of all its receipts
+    count: int  #: the total number of the package's receipts
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -97,7 +97,9 @@ class ReceiptsRequest:
 def receipts_sent(
     source: ReceiptSource, requests: Sequence[ReceiptsRequest]
 ) -> list[ReceiptPage | AxisError]:
-    """Return the receipts that senders asked for; ``package.unknown`` if a system sent no such.
+    """Return a page of receipts, or an error, for each sender's request.
+
+    The error is ``package.unknown`` if the system did not send the package.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -124,10 +126,10 @@ def receipts_sent(
 def receipts_received(
     source: ReceiptSource, delivery: Delivery, *, skip: int, limit: int
 ) -> ReceiptPage:
-    """Return receipts for the receiver of a delivery: of the delivery and of the package itself.
+    """Return a page of the receipts of a delivery and its package, for the recipient.
 
-    If the delivery replaces others, their redirections are included: only these prove why it is the
-    receiver's.
+    If the delivery replaces other deliveries, their redirections are included, because only these
+    prove why it belongs to this recipient.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -154,8 +156,8 @@ def receipt_of_entry(
     """Return the receipt for one ledger entry, if the system with ``system_id`` is a party to it.
 
     Raises:
-        AxisError: ``ledger.unknown``: there is no such entry, it is not signed for yet, or the
-            system is no party to it.
+        AxisError: ``ledger.unknown``: there is no such entry, no checkpoint covers it yet, or the
+            system is not a party to it.
         DatabaseUnavailableError: the database cannot be reached.
         AxisError: ``ledger.tile-missing``: this machine does not have the log's tiles.
     """
@@ -170,13 +172,13 @@ def receipt_of_entry(
 
 
 class ReceiptSource:
-    """Makes receipts, in any thread.
+    """A thread-safe builder of receipts for ledger entries.
 
-    Between calls it keeps the hashes of tiles, which never change, and the newest checkpoints.
+    It caches the hashes of tiles, which never change, and the newest checkpoints.
     """
 
     def __init__(self, engine: sa.Engine, settings: Settings) -> None:
-        """``settings`` name the folder of the tiles, and how many witnesses make a quorum."""
+        """Use the tile folder and the witness quorum from ``settings``."""
         self.engine = engine
         self._settings = settings
         self._newest: dict[int, _Newest] = {}
@@ -209,21 +211,21 @@ class ReceiptSource:
             yield Receipt(entry=entry, proof=make_receipt(entry, path, signed.note))
 
     def published(self) -> object:
-        """Return a mark that changes when this machine has a new checkpoint of this year's log."""
+        """Return a marker that changes when this machine has a new checkpoint this year."""
         return folder_of(self._settings, datetime.now(UTC).year).published_at
 
     def page(self, entries: Sequence[LoggedEntry], skip: int, limit: int) -> ReceiptPage:
-        """Return the receipts for some of the entries; see :meth:`receipts` for errors.
+        """Return one page of receipts for the given entries.
 
-        Checks of attachments are left out: they are not steps of a delivery, and they are recorded
-        at any time between those steps.
+        Attachment checks are omitted, because they are not delivery steps and are recorded at any
+        time between those steps. See :meth:`receipts` for the errors.
         """
         entries = [entry for entry in entries if _ATTACHMENT_CHECK not in entry.leaf]
         receipts = list(self.receipts(entries[skip : skip + limit]))
         return ReceiptPage(receipts=receipts, count=len(entries))
 
     def _checkpoint(self, log: int, leaf_index: int, *, stamped: bool) -> SignedCheckpoint | None:
-        """Return the checkpoint to prove an entry with; None if none covers it yet."""
+        """Return a checkpoint that covers a ledger entry, or None if there is none yet."""
         first = self._stamped(log, leaf_index) if stamped else None
         if first is not None:
             return first
@@ -243,7 +245,7 @@ class ReceiptSource:
             return signed._replace(note=note_of(connection, signed))
 
     def _read_newest(self, log: int) -> list[SignedCheckpoint]:
-        """Return the newest cosigned checkpoint, then the newest one."""
+        """Return the newest cosigned checkpoint, followed by the newest signed checkpoint."""
         quorum = max(self._settings.notary.witness_quorum, 1)
         with transaction(self.engine) as connection:
             return [
@@ -257,7 +259,7 @@ class ReceiptSource:
 
 
 class _Newest(NamedTuple):
-    """The newest checkpoints of a log, the preferred one first."""
+    """The cached newest checkpoints of a log, in order of preference."""
 
     read_at: float
     checkpoints: Sequence[SignedCheckpoint]

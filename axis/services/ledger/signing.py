@@ -24,13 +24,13 @@ _TOKEN_NAME: Final = "notary.token"  # noqa: S105  a file's name
 
 
 def has_key(settings: Settings) -> bool:
-    """Return whether a signing key is configured; a token need not be available."""
+    """Return whether a signing key is configured, without checking that a token is online."""
     key = settings.notary.key
     return is_token_uri(key) or settings.path(key).exists()
 
 
 def make_missing_keys(settings: Settings) -> list[Path]:
-    """Make the salt key and the signing key of the ledger where they are missing.
+    """Create the ledger's salt key and signing key if they are missing.
 
     Existing keys are never replaced. A key in a PKCS#11 token is made with the token's own tool.
 
@@ -49,13 +49,12 @@ def make_missing_keys(settings: Settings) -> list[Path]:
 
 
 def signer_named(settings: Settings, name: str) -> NoteSigner:
-    """Return the notary's key as the signer of notes under ``name``.
+    """Return a note signer that uses the notary's key under the given name.
 
     Raises:
         AxisError: the key cannot be used.
         AxisError: ``notary.key-uri``: the token URI in the settings is incomplete.
-        TokenUnavailableError, AxisError: the token or its PIN file
-            cannot be used.
+        TokenUnavailableError, AxisError: the token or its PIN file cannot be used.
     """
     key = settings.notary.key
     if not is_token_uri(key):
@@ -68,7 +67,10 @@ def signer_named(settings: Settings, name: str) -> NoteSigner:
 
 
 def memory_folder(settings: Settings) -> Path:
-    """Return the folder next to the key that stores signed checkpoints; it survives restores."""
+    """Return the folder that stores the last signed checkpoints.
+
+    It is next to the key, so it survives a restore of the database.
+    """
     key = settings.notary.key
     path = settings.path(_TOKEN_NAME if is_token_uri(key) else key)
     return path.with_name(f"{path.name}.signed")
@@ -99,12 +101,12 @@ def memory_of(settings: Settings, log: int) -> Path:
 
 
 @lru_cache(maxsize=2)
-def _open(uri: str, home: Path) -> TokenKey:
-    place = parse_token_uri(uri)
+def _open(uri: str, state_folder: Path) -> TokenKey:
+    location = parse_token_uri(uri)
     return open_token_key(
-        place.module,
-        token=place.token,
-        label=place.label,
-        pin_file=place.pin_file,
-        state_folder=home,
+        location.module,
+        token=location.token,
+        label=location.label,
+        pin_file=location.pin_file,
+        state_folder=state_folder,
     )

@@ -1,4 +1,4 @@
-"""Report how far the ledger goes, and how much of it is signed, cosigned and time stamped."""
+"""Report the size of the ledger, and how much of it is signed, cosigned and timestamped."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ LATE: Final = timedelta(minutes=1)
 
 
 class WitnessStatus(NamedTuple):
-    """How far a witness has verified the log."""
+    """The progress of one witness in cosigning a log."""
 
     name: str
     url: str
@@ -37,7 +37,7 @@ class WitnessStatus(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LedgerStatus:
-    """How much of a year's log is signed, cosigned and time stamped."""
+    """The size of a year's log, and its signed, cosigned and timestamped checkpoints."""
 
     log: int | None  #: None: there is no log yet
     waiting: int  #: recorded entries that are in no log yet
@@ -48,7 +48,7 @@ class LedgerStatus:
     witnesses: tuple[WitnessStatus, ...] = ()
 
     def is_late(self, now: datetime) -> bool:
-        """Return whether entries lack a signature, and the last one was made too long ago."""
+        """Return whether unsigned entries exist and the last checkpoint is overdue."""
         is_behind = bool(self.waiting) or self.size > (self.signed.size if self.signed else 0)
         return is_behind and (self.signed is None or now - self.signed.signed_at > LATE)
 
@@ -56,7 +56,7 @@ class LedgerStatus:
 def ledger_status(
     engine: sa.Engine, settings: Settings, log: int | None = None, *, witnesses: Sequence[str] = ()
 ) -> LedgerStatus:
-    """Return the state of a log, by default the newest, and of these ``[notary] witnesses``.
+    """Return the status of a log, by default the newest, and of the given witnesses.
 
     Raises:
         VerifierKeyError: the key of a witness is invalid.
@@ -64,25 +64,25 @@ def ledger_status(
     """
     with transaction(engine) as connection:
         year = latest_log(connection) if log is None else log
-        unplaced = waiting(connection)
+        pending = waiting(connection)
         if year is None:
-            return LedgerStatus(log=None, waiting=unplaced)
+            return LedgerStatus(log=None, waiting=pending)
         # The size is read before the checkpoints, so that entries that are signed meanwhile do not
         # count as late.
         size = head_size(connection, year) or 0
         signed = last_checkpoint(connection, year)
         quorum = max(settings.notary.witness_quorum, 1)
-        followers = []
+        witness_statuses = []
         for witness in map(parse_witness, witnesses):
             seen = cosigned_size(connection, year, witness.key.name) or 0
             behind = max(0, (signed.size if signed else 0) - seen)
-            followers.append(WitnessStatus(witness.key.name, witness.url, seen, behind))
+            witness_statuses.append(WitnessStatus(witness.key.name, witness.url, seen, behind))
         return LedgerStatus(
             log=year,
-            waiting=unplaced,
+            waiting=pending,
             size=size,
             signed=signed,
             cosigned=last_cosigned(connection, year, at_least=quorum),
             stamped=last_timestamp(connection, year, only_tokens=True),
-            witnesses=tuple(followers),
+            witnesses=tuple(witness_statuses),
         )

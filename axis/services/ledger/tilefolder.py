@@ -19,16 +19,16 @@ _CHECKPOINT: Final = "checkpoint"
 
 
 class TileFolder:
-    """One log's folder: ``checkpoint`` and ``tile/…`` (C2SP tlog-tiles)."""
+    """A folder with the checkpoint and tiles of one log, in the C2SP tlog-tiles layout."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
 
     def read(self, tile: Tile) -> bytes:
-        """Return a tile; a partial one may be cut from the full tile that replaced it.
+        """Return a tile, deriving a partial tile from the full tile if that has replaced it.
 
         Raises:
-            AxisError: ``ledger.tile-missing``: neither exists.
+            AxisError: ``ledger.tile-missing``: neither the tile nor its full tile exists.
         """
         try:
             return (self.path / tile.path).read_bytes()
@@ -41,7 +41,7 @@ class TileFolder:
         return cut_tile(tile, full)
 
     def write(self, tiles: Iterable[tuple[Tile, bytes]]) -> None:
-        """Write tiles durably, and remove the partial ones that full tiles replace.
+        """Write tiles durably, and remove the partial tiles that full tiles replace.
 
         Raises:
             AxisError: ``ledger.tile-conflict``: a tile already exists with different content.
@@ -49,19 +49,20 @@ class TileFolder:
         folders: set[Path] = set()
         replaced = []
         for tile, content in tiles:
-            place = self.path / tile.path
-            if place.exists():
-                if place.read_bytes() != content:
+            target = self.path / tile.path
+            if target.exists():
+                if target.read_bytes() != content:
                     raise AxisError("ledger.tile-conflict", path=tile.path)
                 continue
-            self._make_folder(place.parent)
-            _write_whole(place, content)
-            folders.add(place.parent)
+            self._make_folder(target.parent)
+            _write_whole(target, content)
+            folders.add(target.parent)
             if tile.width == WIDTH:
-                replaced.append(place.with_name(place.name + ".p"))
+                replaced.append(target.with_name(target.name + ".p"))
         for folder in folders:
             _sync_folder(folder)
-        # Only now that the full tiles are durable; after a crash here, old partial ones remain.
+        # Delete partial tiles only once the full tiles are durable. A crash here leaves them
+        # behind.
         for partials in replaced:
             if partials.is_dir():
                 for file in partials.iterdir():
@@ -69,7 +70,7 @@ class TileFolder:
                 partials.rmdir()
 
     def read_checkpoint(self) -> str | None:
-        """Return the published checkpoint; None if there is none yet."""
+        """Return the published checkpoint, or None if there is none yet."""
         try:
             return (self.path / _CHECKPOINT).read_bytes().decode(errors="replace")
         except FileNotFoundError:
@@ -77,14 +78,14 @@ class TileFolder:
 
     @property
     def published_at(self) -> int:
-        """When the checkpoint was published, in nanoseconds; 0 if there is none yet."""
+        """The publication time of the checkpoint in nanoseconds, or 0 if there is none."""
         try:
             return (self.path / _CHECKPOINT).stat().st_mtime_ns
         except FileNotFoundError:
             return 0
 
     def write_checkpoint(self, note: str) -> None:
-        """Publish a checkpoint; its tiles must already be there."""
+        """Publish a checkpoint whose tiles have already been written."""
         self._make_folder(self.path)
         _write_whole(self.path / _CHECKPOINT, note.encode())
         _sync_folder(self.path)
@@ -100,7 +101,7 @@ class TileFolder:
 
 
 def cut_tile(tile: Tile, full: bytes) -> bytes:
-    """Return a former partial tile or bundle, cut from the full one that replaced it."""
+    """Derive a partial tile or entry bundle from the full tile that replaced it."""
     if tile.level is not None:
         return full[: tile.width * len(full) // WIDTH]
     return full[: _end_of_entry(full, tile.width)]
@@ -117,13 +118,13 @@ def write_durably(place: Path, content: bytes) -> None:
     _sync_folder(place.parent)
 
 
-def _write_whole(place: Path, content: bytes) -> None:
-    beside = place.with_name(f".{place.name}.new")
-    with beside.open("wb") as file:
+def _write_whole(target: Path, content: bytes) -> None:
+    temporary = target.with_name(f".{target.name}.new")
+    with temporary.open("wb") as file:
         file.write(content)
         file.flush()
         os.fsync(file.fileno())
-    beside.replace(place)
+    temporary.replace(target)
 
 
 def _sync_folder(folder: Path) -> None:

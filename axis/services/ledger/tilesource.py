@@ -19,24 +19,24 @@ class TileSource(Protocol):
     """The interface for reading the files of a log."""
 
     def read(self, tile: Tile) -> bytes:
-        """Return a tile."""
+        """Return the bytes of a tile of the log."""
 
     def read_checkpoint(self) -> str | None:
         """Return the newest signed checkpoint."""
 
 
 class WebTiles:
-    """The files of a log on a web server."""
+    """A reader for the tiles and checkpoint of a log on a web server."""
 
     def __init__(self, prefix: str) -> None:
-        """Set the log's prefix, an ``http`` or ``https`` URL."""
+        """Store the log's base URL, which uses ``http`` or ``https``."""
         self._prefix = prefix.rstrip("/")
 
     def read(self, tile: Tile) -> bytes:
-        """Return a tile; a partial one may be cut from the full tile that replaced it.
+        """Return a tile, deriving a partial tile from the full tile if that has replaced it.
 
         Raises:
-            AxisError: ``ledger.tile-missing``: the server has neither.
+            AxisError: ``ledger.tile-missing``: the server has neither the tile nor its full tile.
             AxisError: ``ledger.source-unavailable``: the server does not answer.
         """
         content = self._get(tile.path)
@@ -59,8 +59,8 @@ class WebTiles:
     def _get(self, path: str) -> bytes | None:
         url = f"{self._prefix}/{path}"
         try:
-            with urllib.request.urlopen(url, timeout=_TIMEOUT_S) as answer:  # noqa: S310
-                content: bytes = answer.read(_MOST_BYTES + 1)
+            with urllib.request.urlopen(url, timeout=_TIMEOUT_S) as response:  # noqa: S310
+                content: bytes = response.read(_MOST_BYTES + 1)
                 return content
         except urllib.error.HTTPError as error:
             with error:  # the error is also the response; this closes its connection
@@ -72,7 +72,7 @@ class WebTiles:
 
 
 def open_source(name: str) -> TileSource:
-    """Return the source for a URL or a folder's path."""
+    """Return a tile source for a URL or a folder path."""
     if name.startswith(("http://", "https://")):
         return WebTiles(name)
     return TileFolder(Path(name))

@@ -1,7 +1,7 @@
-"""Request time stamps for checkpoints, without delaying the notary.
+"""Request timestamps for checkpoints, without delaying the notary.
 
-An outage of the authority is recorded with its reason; the next time stamp, on a later checkpoint,
-covers all earlier entries.
+An outage of the timestamp authority is recorded with its reason. The next timestamp, on a later
+checkpoint, covers all earlier entries.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _MOST_BYTES: Final = 1_000_000
 def stamp(
     engine: sa.Engine, settings: Settings, *, log: int, now: Callable[[], datetime]
 ) -> Timestamp | None:
-    """Request a time stamp for the last checkpoint, if it is due; return the result.
+    """Request a timestamp for the last checkpoint if one is due, and return the result.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -71,22 +71,22 @@ def stamp(
 
 
 def ask_authority(settings: Settings, content: bytes) -> bytes:
-    """Request a time stamp over bytes, verify it, and return the response.
+    """Request an RFC 3161 timestamp for bytes, and return the verified response.
 
     Raises:
-        OSError, ValueError: it cannot be reached, or its certificates cannot be read.
+        OSError, ValueError: the authority cannot be reached, or its certificates cannot be read.
         AxisError: ``ledger.timestamp``: its response is invalid.
     """
     request = make_request(content)
-    answer = _post(settings.notary.tsa_url, request.body)
+    response = _post(settings.notary.tsa_url, request.body)
     verify_token(
-        answer, content, roots_of(settings), nonce=request.nonce, repair=strip_malformed_extensions
+        response, content, roots_of(settings), nonce=request.nonce, repair=strip_malformed_extensions
     )
-    return answer
+    return response
 
 
 def roots_of(settings: Settings) -> list[x509.Certificate]:
-    """Return the trust anchors for time stamps.
+    """Return the trust anchors of the timestamp authority.
 
     Raises:
         OSError, ValueError: the file cannot be read.
@@ -100,7 +100,7 @@ def _post(url: str, body: bytes) -> bytes:
     )
     with (
         refusals_closed(),
-        urllib.request.urlopen(request, timeout=_TIMEOUT_S) as answer,  # noqa: S310
+        urllib.request.urlopen(request, timeout=_TIMEOUT_S) as response,  # noqa: S310
     ):
-        content: bytes = answer.read(_MOST_BYTES)
+        content: bytes = response.read(_MOST_BYTES)
         return content

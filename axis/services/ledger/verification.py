@@ -1,7 +1,7 @@
-"""Verify a whole log against its signed root: every row, hash, tile and checkpoint.
+"""Verify every row, hash, tile and checkpoint of a log against its signed root.
 
-Several processes check the rows in parts. The results can be saved in a file, so that an
-interrupted run can be resumed; saved results are used only for the same tree.
+Several processes check the rows in segments. The results can be saved in a file, so that an
+interrupted run can be resumed. Saved results are used only for the same tree.
 """
 
 from __future__ import annotations
@@ -36,12 +36,12 @@ from axis.structs import ready
 #: Findings that change the root of the tree.
 _ROWS: Final = (Wrong.LEAF, Wrong.MISSING, Wrong.UNSIGNED)
 
-PART: Final = 64 * WIDTH  #: entries per part
+PART: Final = 64 * WIDTH  #: entries per segment
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Task:
-    """The parameters of the worker processes."""
+    """The parameters of the worker processes that verify a log."""
 
     url: str
     folder: str
@@ -52,15 +52,15 @@ class Task:
 
 
 class Part(msgspec.Struct, frozen=True):
-    """The result of one part."""
+    """The result of verifying one segment of a log."""
 
     start: int
     findings: list[Finding]  #: findings in the rows themselves
     located: list[Finding]  #: findings that apply if the rows do not give the signed root
-    shown: list[Finding]  #: findings that apply if they do: wrong tiles
+    shown: list[Finding]  #: findings that apply if the rows do give that root: wrong tiles
     tile_roots: list[bytes | None]  #: root hashes of its full tiles; None if a row is missing
     rest: list[bytes | None]  #: leaf hashes after the last full tile
-    #: by size of each checkpoint in this part: leaf hashes since the last full tile
+    #: the leaf hashes since the last full tile, by the size of each checkpoint in this segment
     inner: dict[int, list[bytes]]
 
 
@@ -90,7 +90,7 @@ def verify_log(
     resume: Path | None = None,
     progress: Callable[[int, int], None] = lambda done, size: None,
 ) -> Verdict:
-    """Verify everything that the newest recorded or published checkpoint covers.
+    """Verify a log up to its newest recorded or published checkpoint.
 
     With ``bodies``, the stored bytes of every accepted package are read and hashed too.
 
@@ -107,14 +107,14 @@ def verify_log(
     finally:
         engine.dispose()
     notes = [checkpoint.note for checkpoint in recorded[-1:]]
-    shown = folder.read_checkpoint()
-    notes += [shown] if shown is not None else []
+    published = folder.read_checkpoint()
+    notes += [published] if published is not None else []
     if not notes:
         raise AxisError("ledger.no-checkpoint", log=log)
     signed = [verify_checkpoint(note, key).checkpoint for note in notes]
     newest = max(signed, key=lambda checkpoint: checkpoint.size)
-    verdict = Verdict(checkpoint=newest, entries=newest.size)
-    # 2. Check the rows, part by part.
+    result = Verdict(checkpoint=newest, entries=newest.size)
+    # 2. Check the rows, segment by segment.
     task = Task(
         url=url,
         folder=str(folder.path),
@@ -124,38 +124,38 @@ def verify_log(
         bodies=bodies,
     )
     sizes = sorted({checkpoint.size for checkpoint in recorded if checkpoint.size <= newest.size})
-    parts: dict[int, Part] = {}
-    for part in _parts(task, sizes, processes, resume):
-        parts[part.start] = part
-        progress(min(len(parts) * PART, newest.size), newest.size)
-    ordered = [parts[start] for start in sorted(parts)]
+    segments: dict[int, Part] = {}
+    for segment in _parts(task, sizes, processes, resume):
+        segments[segment.start] = segment
+        progress(min(len(segments) * PART, newest.size), newest.size)
+    ordered = [segments[start] for start in sorted(segments)]
     # 3. Do the rows give the root that was signed?
-    tile_roots = [root for part in ordered for root in part.tile_roots]
+    tile_roots = [root for segment in ordered for root in segment.tile_roots]
     rest = ordered[-1].rest if ordered else []
     whole = [root for root in tile_roots if root is not None]
     ends = [digest for digest in rest if digest is not None]
     if len(whole) == len(tile_roots) and len(ends) == len(rest):
-        verdict.root = root_of_parts(whole, ends, newest.size)
-    for part in ordered:
-        verdict.findings += part.findings
-        verdict.findings += part.shown if verdict.root == newest.root else part.located
-    if verdict.root != newest.root and not any(
-        finding.wrong in _ROWS for finding in verdict.findings
+        result.root = root_of_parts(whole, ends, newest.size)
+    for segment in ordered:
+        result.findings += segment.findings
+        result.findings += segment.shown if result.root == newest.root else segment.located
+    if result.root != newest.root and not any(
+        finding.wrong in _ROWS for finding in result.findings
     ):
-        verdict.findings.append(Finding(0, Wrong.UNSIGNED, newest.size))
+        result.findings.append(Finding(0, Wrong.UNSIGNED, newest.size))
     # 4. Does every recorded checkpoint match the rows, up to the first wrong row?
-    wrong = [f.at for f in verdict.findings if f.wrong in _ROWS]
-    right = min(wrong, default=newest.size)
-    inner = {size: hashes for part in ordered for size, hashes in part.inner.items()}
-    verdict.findings += _wrong_checkpoints(recorded, key, right, tile_roots, inner)
-    verdict.findings = sorted(set(verdict.findings), key=_order)
-    return verdict
+    wrong = [f.at for f in result.findings if f.wrong in _ROWS]
+    valid_size = min(wrong, default=newest.size)
+    inner = {size: hashes for segment in ordered for size, hashes in segment.inner.items()}
+    result.findings += _wrong_checkpoints(recorded, key, valid_size, tile_roots, inner)
+    result.findings = sorted(set(result.findings), key=_order)
+    return result
 
 
 def check_part(
     engine: sa.Engine, trusted: TrustedTiles, task: Task, start: int, sizes: Sequence[int]
 ) -> Part:
-    """Check the rows of one part individually and against the tiles."""
+    """Check the rows of one log segment, individually and against the tiles."""
     stop = min(start + PART, task.size)
     with transaction(engine) as connection:
         rows = plain_rows(connection, task.log, start, stop)
@@ -182,26 +182,26 @@ def check_part(
 
 def _parts(task: Task, sizes: Sequence[int], processes: int, resume: Path | None) -> Iterator[Part]:
     identity = hashlib.sha256(_identity(task).encode()).hexdigest()
-    kept = dict(_load_results(resume, identity)) if resume else {}
-    yield from kept.values()
-    starts = [start for start in range(0, task.size, PART) if start not in kept]
+    saved = dict(_load_results(resume, identity)) if resume else {}
+    yield from saved.values()
+    starts = [start for start in range(0, task.size, PART) if start not in saved]
     if processes == 1:
         engine, trusted = _open_resources(task)
         try:
             for start in starts:
-                part = check_part(engine, trusted, task, start, _inside(sizes, start))
+                segment = check_part(engine, trusted, task, start, _inside(sizes, start))
                 if resume is not None:
-                    _save_result(resume, identity, part)
-                yield part
+                    _save_result(resume, identity, segment)
+                yield segment
         finally:  # also if the caller stops iterating
             engine.dispose()
         return
     context = get_context("spawn")
     with ProcessPoolExecutor(max_workers=processes, mp_context=context) as pool:
         running: set[Future[Part]] = set()
-        waiting = iter(starts)
+        pending = iter(starts)
         while True:
-            for start in waiting:
+            for start in pending:
                 running.add(pool.submit(_check_part_here, task, start, _inside(sizes, start)))
                 if len(running) >= processes * 3:
                     break
@@ -209,10 +209,10 @@ def _parts(task: Task, sizes: Sequence[int], processes: int, resume: Path | None
                 return
             done, running = wait(running, return_when=FIRST_COMPLETED)
             for future in done:
-                part = future.result()
+                segment = future.result()
                 if resume is not None:
-                    _save_result(resume, identity, part)
-                yield part
+                    _save_result(resume, identity, segment)
+                yield segment
 
 
 def _identity(task: Task) -> str:
@@ -222,7 +222,7 @@ def _identity(task: Task) -> str:
 def _wrong_checkpoints(
     recorded: Sequence[SignedCheckpoint],
     key: VerifierKey,
-    right: int,
+    valid_size: int,
     tile_roots: Sequence[bytes | None],
     inner: dict[int, list[bytes]],
 ) -> Iterator[Finding]:
@@ -233,7 +233,7 @@ def _wrong_checkpoints(
             whole = [root for root in full if root is not None]
             if (signed.size, signed.root) != (checkpoint.size, checkpoint.root):
                 yield Finding(checkpoint.size, Wrong.CHECKPOINT)
-            elif checkpoint.size <= right and checkpoint.size in inner:
+            elif checkpoint.size <= valid_size and checkpoint.size in inner:
                 rest = inner[checkpoint.size] if checkpoint.size % WIDTH else []
                 if root_of_parts(whole, rest, checkpoint.size) != signed.root:
                     yield Finding(checkpoint.size, Wrong.CHECKPOINT)
@@ -263,8 +263,8 @@ def _check_part_here(task: Task, start: int, sizes: Sequence[int]) -> Part:
     return check_part(engine, trusted, task, start, sizes)
 
 
-def _save_result(path: Path, identity: str, part: Part) -> None:
-    line = msgspec.json.encode((identity, part))
+def _save_result(path: Path, identity: str, segment: Part) -> None:
+    line = msgspec.json.encode((identity, segment))
     with path.open("ab") as file:
         file.write(line + b"\n")
 
@@ -274,8 +274,8 @@ def _load_results(path: Path, identity: str) -> Iterator[tuple[int, Part]]:
         return
     for line in path.read_bytes().splitlines():
         try:
-            whose, part = msgspec.json.decode(line, type=ready(tuple[str, Part]))
+            saved_identity, segment = msgspec.json.decode(line, type=ready(tuple[str, Part]))
         except msgspec.DecodeError:
             continue  # incomplete last line of a killed run
-        if whose == identity:
-            yield part.start, part
+        if saved_identity == identity:
+            yield segment.start, segment

@@ -1,4 +1,4 @@
-"""Check that a log only grew: compare two checkpoints, or the newest with the one seen before."""
+"""Check that a log is append-only by comparing its checkpoints."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from axis.services.ledger.tilesource import TileSource
 
 
 class Seen(NamedTuple):
-    """The result of one check."""
+    """The size of a monitored log, and its growth since the previous check."""
 
     size: int
     added: int
@@ -39,9 +39,9 @@ class Comparison:
 def compare_checkpoints(
     source: TileSource, key: VerifierKey, one: str, other: str, *, size: int
 ) -> Comparison:
-    """Prove that one of two checkpoints continues the other, or that they contradict each other.
+    """Prove that two checkpoints are consistent, or that they contradict each other.
 
-    ``size`` is that of the newest checkpoint of the source.
+    ``size`` is the size of the source's newest checkpoint.
 
     Raises:
         AxisError: ``ledger.note-signature``: a checkpoint is not signed by the log.
@@ -55,7 +55,9 @@ def compare_checkpoints(
 
 
 def look(source: TileSource, key: VerifierKey, memory: Path) -> Seen:
-    """Check that the newest checkpoint extends the one in ``memory``, and store it there.
+    """Check that the newest checkpoint extends the one in the state file, and save it.
+
+    ``memory`` is the path of the state file.
 
     Raises:
         AxisError: the log contradicts the earlier checkpoint;

@@ -1,4 +1,4 @@
-"""Background thread of the notary: requests cosignatures and time stamps, and monitors both."""
+"""Request and monitor cosignatures and timestamps in a background thread of the notary."""
 
 from __future__ import annotations
 
@@ -26,7 +26,10 @@ _EVERY_S: Final = 1.0
 
 
 class WitnessMonitor:
-    """Requests cosignatures and time stamps in a thread; ``check`` raises errors that it found."""
+    """A background thread that requests cosignatures and timestamps.
+
+    :meth:`check` raises any fatal error that the thread has found.
+    """
 
     def __init__(self, engine: sa.Engine, settings: Settings, now: Callable[[], datetime]) -> None:
         self._engine = engine
@@ -73,7 +76,7 @@ class WitnessMonitor:
 
 
 def attend(engine: sa.Engine, settings: Settings, now: Callable[[], datetime]) -> None:
-    """Request cosignatures and a time stamp once, and check that enough witnesses have cosigned.
+    """Request cosignatures and a timestamp once, and check the witness quorum.
 
     Raises:
         AxisError: ``notary.rolled-back``: a witness knows a larger log of ours than we do.
@@ -102,7 +105,7 @@ def demand_cosigned(engine: sa.Engine, settings: Settings, *, log: int, now: dat
     APIs call this if they must stop accepting packages while cosignatures are missing.
 
     Raises:
-        CosignersOverdueError: a checkpoint lacks cosignatures, and the time is over.
+        CosignersOverdueError: a checkpoint still lacks cosignatures after the allowed time.
     """
     quorum = settings.notary.witness_quorum
     if quorum <= 0:

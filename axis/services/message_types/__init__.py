@@ -1,1 +1,1 @@
-"""Message types: add, check, activate and retire versions, and record who accepts which."""
+"""Add, check, activate and retire versions of message types, and record subscribers."""

@@ -1,4 +1,4 @@
-"""Tells what is unfinished of a message type, and which offices have answered its requests."""
+"""Report the open messages of a message type, and rank offices by their replies."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ from axis.store.engine import transaction
 from axis.store.messages import Open, unsynced
 from axis.store.types import load_types
 
-#: The most requests that are ranked if none is named.
+#: The maximum number of requests that are ranked if none is named.
 _MOST_STORIES: Final = 20
 
 
 def open_messages(
     engine: sa.Engine, name: str, *, refused_since: datetime, now: datetime
 ) -> tuple[Sequence[Open], Mapping[str, str]]:
-    """Return the messages of a type that are unfinished, or were refused and not sent again.
+    """Return the messages of a type that are unfinished, or were refused and not resent.
 
-    They come with the names of their senders and receivers by code. Messages that were refused
-    before ``refused_since`` are left out.
+    The names of their senders and recipients are returned too, by code. Messages that were refused
+    before ``refused_since`` are omitted.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -42,10 +42,10 @@ def open_messages(
 def rank_offices(
     engine: sa.Engine, name: str, story: str | None, *, now: datetime
 ) -> tuple[Sequence[tuple[int | None, Assignment, Standing]], Mapping[str, str]]:
-    """Return the place, request and standing of each office that was asked by messages of a type.
+    """Return the rank, request and status of each office that got a request of a type.
 
-    They come with the names of the offices by code. ``story`` is the key of one request; without
-    it, the newest requests follow one another.
+    The names of the offices are returned too, by code. ``story`` is the key of one case. Without
+    it, the newest cases are ranked one after another.
 
     Raises:
         TypeUnknownError: no type with this name has rules for requests and answers.
@@ -53,12 +53,12 @@ def rank_offices(
     """
     with transaction(engine) as connection:
         rules = _ranking_rules(load_types(connection), name)
-        stories = [story] if story else stories_open(connection, rules, most=_MOST_STORIES)
-        requests = assignments(connection, rules, stories)
+        cases = [story] if story else stories_open(connection, rules, most=_MOST_STORIES)
+        requests = assignments(connection, rules, cases)
         names = names_of(connection, {request.address for request in requests}, at=now)
     ranked = [
         row
-        for key in stories
+        for key in cases
         for row in league((request for request in requests if request.story == key), now=now)
     ]
     return ranked, names

@@ -1,4 +1,4 @@
-"""Lists, checks, adds, activates and retires versions of message types."""
+"""List, check, add, activate and retire versions of message types."""
 
 from __future__ import annotations
 
@@ -36,16 +36,16 @@ from axis.store.types import (
     types_version,
 )
 
-#: New state → the states from which a version can enter it.
+#: For each target state, the states from which a version can enter it.
 _BEFORE: Final = {State.ACTIVE: (State.ADDED, State.RETIRED), State.RETIRED: (State.ACTIVE,)}
 _BUILT_IN: Final = "built in"
-#: The most stored messages of a version that are read again when its files change.
+#: The maximum number of stored messages that are read again when a version's files change.
 _MOST_STORED: Final = 100_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ListedType:
-    """A version of a message type, and who accepts it."""
+    """A version of a message type, with its state and subscribers."""
 
     rules: Rules
     state: str  #: ``added``, ``active``, ``retired`` or ``built in``
@@ -55,7 +55,7 @@ class ListedType:
 
 
 def cached_types(engine: sa.Engine) -> Cached[TypeRegistry]:
-    """Return the message types as a value that is reloaded when they change."""
+    """Return a cache of the message types that is reloaded when they change."""
     version = -1
 
     def reload(types: TypeRegistry | None) -> TypeRegistry:
@@ -70,7 +70,7 @@ def cached_types(engine: sa.Engine) -> Cached[TypeRegistry]:
 
 
 def list_types(engine: sa.Engine) -> list[ListedType]:
-    """Return all versions of all message types, the built-in ones first.
+    """Return all versions of all message types, starting with the built-in types.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -93,7 +93,7 @@ def list_types(engine: sa.Engine) -> list[ListedType]:
 
 
 def show_type(engine: sa.Engine, type_id: str) -> ListedType:
-    """Return one version of a message type; without a version in the id, the newest.
+    """Return one version of a message type, or the newest if the id has no version.
 
     Raises:
         TypeUnknownError: there is no such type.
@@ -108,7 +108,7 @@ def show_type(engine: sa.Engine, type_id: str) -> ListedType:
 
 
 def find_type(engine: sa.Engine, type_id: str) -> MessageType:
-    """Return an added version of a message type with its files; without a version, the newest.
+    """Return a custom message type with its files, by default in its newest version.
 
     Raises:
         TypeUnknownError: no such type was added.
@@ -133,11 +133,11 @@ def check_type(
 
     Args:
         engine: the database.
-        settings: name the body store.
+        settings: the settings that locate the body store.
         files: the files of the type's folder, by name.
         name: the name that the type must have.
         version: the version that it must have.
-        progress: called with the number of stored messages that were read, and that will be.
+        progress: called with the number of stored messages read so far, and the total.
 
     Raises:
         TypeRefusedError: the files have problems; the error has all of them.
@@ -172,9 +172,10 @@ def add_type(
     dry_run: bool = False,
     progress: Callable[[int, int], None] = lambda done, size: None,
 ) -> bool | None:
-    """Check a version of a message type like :func:`check_type`; add it, or replace its files.
+    """Check a version of a message type, then add it or replace its files.
 
-    Returns whether it is new; None for ``dry_run``, which only checks.
+    The check is that of :func:`check_type`. Return whether the version is new, or None for
+    ``dry_run``, which only checks.
 
     Raises:
         TypeRefusedError: the files have problems; nothing was changed.
@@ -193,7 +194,7 @@ def add_type(
 
 
 def change_state(engine: sa.Engine, type_id: str, state: State, *, now: datetime) -> Rules:
-    """Activate or retire a version of a message type; return its rules.
+    """Activate or retire a version of a message type, and return its rules.
 
     Raises:
         TypeUnknownError: there is no such type.
@@ -225,7 +226,7 @@ def _stored(
     key: tuple[str, str],
     accepted: Sequence[tuple[str, bytes]],
 ) -> Iterator[Stored]:
-    """Yield the stored messages, each read by the rules under which it was relayed."""
+    """Yield the stored messages of a type, parsed with the rules used to relay them."""
     bodies = open_bodies(settings)
     before = registry.type_of(*key)
     for package_id, digest in accepted:

@@ -1,4 +1,4 @@
-"""Records which message types an office or a system accepts: by an operator, or by the system."""
+"""Record which message types an office or a system accepts."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ _COMMANDS: Final = {True: "type accept", False: "type decline"}
 def declare_for(
     engine: sa.Engine, type_id: str, kind: str, code: str, *, takes: bool, now: datetime
 ) -> tuple[str, bool]:
-    """Record, as an operator, whether an office or a system accepts a version of a message type.
+    """Subscribe or unsubscribe an office or system to a message type, for an operator.
 
-    Returns the id of the version, and whether this changed anything. ``kind`` says whether ``code``
-    is that of an ``office`` or the id of a ``system``, for all its offices.
+    Return the id of the version, and whether anything changed. ``kind`` states whether ``code`` is
+    the code of an ``office`` or the id of a ``system``, which covers all its offices.
 
     Raises:
         TypeUnknownError: there is no such type.
@@ -61,10 +61,10 @@ def declare(
     code: str | None,
     now: datetime,
 ) -> tuple[str, bool]:
-    """Record, as a system, whether it accepts a version of a message type, with a ledger entry.
+    """Record a system's own subscription to a message type, or its cancellation.
 
-    With ``code`` this holds for one office of the system, otherwise for all. Returns the id of the
-    version, and whether this changed anything.
+    The change is recorded in the ledger. With ``code`` it applies to one office of the system,
+    otherwise to all. Return the id of the version, and whether anything changed.
 
     Raises:
         TypeUnknownError: there is no such version.
@@ -81,14 +81,14 @@ def declare(
             raise AxisError("type.needs-no-word", type=rules.id)
         if is_taken(connection, kind, key, name, version) is takes:
             return rules.id, False
-        order = Order(
+        invocation = Order(
             who=f"{caller.system_id} ({caller.proof.value} {caller.credential})"[:255],
             role=DUTIES[_COMMANDS[takes]],
             command=_COMMANDS[takes],
             arguments={"type_id": rules.id, kind: code or key},
         )
         # In the same transaction as the change, so that neither exists without the other.
-        record_of_system(connection, sealer, order, now=now)
+        record_of_system(connection, sealer, invocation, now=now)
         if takes:
             take(connection, kind, key, name, version, at=now)
         else:

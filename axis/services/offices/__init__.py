@@ -1,1 +1,1 @@
-"""Offices: read them, change them, and sign the list of all."""
+"""Query and change offices, and sign the list of all offices."""

@@ -1,4 +1,4 @@
-"""Changes offices: import them, merge, split, rename, suspend or close them, and take that back.
+"""Import, merge, split, rename, suspend and close offices, and revoke such changes.
 
 Each change is planned on the current directory and recorded in the same transaction, in the name of
 ``by``. The functions return the plan and the version of the directory, which stays the same if
@@ -51,7 +51,7 @@ def import_offices(
     dry_run: bool = False,
     progress: Progress = unwatched,
 ) -> tuple[ImportPlan, int]:
-    """Add the new offices of a CSV file named ``source``, or none if any line has a problem."""
+    """Import the new offices from a CSV file, or none if any line is invalid."""
     return change_directory(
         engine,
         lambda directory: plan_import(directory, data, now, source=source),
@@ -73,7 +73,7 @@ def set_state(
     by: str,
     now: datetime,
 ) -> tuple[UpkeepPlan, int]:
-    """Suspend an office from ``start`` on, so that documents for it are held, or activate it."""
+    """Suspend an office from ``start`` on, which holds its documents, or reactivate it."""
     return change_directory(
         engine,
         lambda directory: plan_state(directory, code, state, start=micros(start)),
@@ -110,7 +110,7 @@ def set_contact(
 def reorganise(
     engine: sa.Engine, act: Act, *, by: str, now: datetime, dry_run: bool = False
 ) -> tuple[ActPlan, int]:
-    """Record one act that merges, splits, renames, recodes, moves or closes offices."""
+    """Record a reorganisation that merges, splits, renames, recodes, moves or closes offices."""
     return change_directory(
         engine,
         lambda directory: plan_reorganisation(directory, [act], source="the act"),
@@ -125,7 +125,7 @@ def reorganise(
 def apply_plan(
     engine: sa.Engine, data: bytes, *, source: str, by: str, now: datetime, dry_run: bool = False
 ) -> tuple[ActPlan, int]:
-    """Record all acts of a plan file named ``source``, in the order of its lines."""
+    """Record all reorganisations of a plan file, in the order of its lines."""
     return change_directory(
         engine,
         lambda directory: plan_file(directory, data, source=source),
@@ -148,10 +148,10 @@ def set_rules(
     by: str,
     now: datetime,
 ) -> tuple[RulePlan, int]:
-    """Record which successor receives the documents for a split office from ``start`` on.
+    """Record which successor receives the documents of a split office from ``start`` on.
 
-    ``subunits`` and ``document_types`` map names to codes of successors. What they do not name goes
-    to the office ``default``, or the person ``hold`` decides about each document.
+    ``subunits`` and ``document_types`` map names to the codes of successors. All other documents go
+    to the office ``default``, or are held for the user ``hold`` to decide.
     """
     return change_directory(
         engine,
@@ -172,7 +172,7 @@ def set_rules(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RehearsedPlan:
-    """What a plan would change, and its effects on a day."""
+    """The result of a dry run of a reorganisation plan, with its effects on a given day."""
 
     on: datetime
     plan: ActPlan
@@ -190,8 +190,8 @@ def rehearse_plan(
 ) -> RehearsedPlan:
     """Return the effects of a plan file on codes, systems, deliveries and certificates.
 
-    Nothing is recorded. ``on`` is the day asked about; default: that of the last act. ``grace`` is
-    how long the certificates of a closed office may still sign.
+    Nothing is recorded. ``on`` is the day to simulate, by default the day of the last
+    reorganisation. ``grace`` is how long the certificates of a closed office may still sign.
     """
     with transaction(engine) as connection:
         directory = load_directory(connection)

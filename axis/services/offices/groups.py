@@ -1,4 +1,4 @@
-"""Groups: named lists of addressees. List them, change one, find its members."""
+"""List and change groups, which are named lists of recipients, and find their members."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ __all__ = ["list_groups", "list_members", "read_members", "set_group"]
 
 
 def read_members(data: bytes, *, source: str) -> Table:
-    """Return a list of offices with their codes, such as ``axis office export`` writes.
+    """Parse a table of office codes, such as the output of ``axis office export``.
 
     Raises:
         TableRefusedError: it has no column of codes, or a line cannot be read.
@@ -36,7 +36,7 @@ def read_members(data: bytes, *, source: str) -> Table:
 
 
 def list_groups(engine: sa.Engine) -> list[GroupFact]:
-    """Return all groups by id, each with its past and future definitions in the order of time.
+    """Return all past, current and future group definitions, ordered by id and time.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -47,7 +47,7 @@ def list_groups(engine: sa.Engine) -> list[GroupFact]:
 
 
 def list_members(engine: sa.Engine, group_id: str, at: datetime) -> list[Office]:
-    """Return the offices that get a document for a group at an instant.
+    """Return the offices that are members of a group at a given time.
 
     Raises:
         GroupUnknownError: the group does not exist then.

@@ -1,4 +1,4 @@
-"""Reads offices: the directory, offices at an instant, the history of one, and what changed."""
+"""Query the directory for offices at a given time, their history and recent changes."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ __all__ = [
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlacedOffice:
-    """An office at an instant, with its parent and the system that acts for it."""
+    """An office at a given time, with its parent office and the system that serves it."""
 
     office: Office
     parent: Office | None
@@ -44,7 +44,7 @@ class PlacedOffice:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OfficeDetails:
-    """An office at an instant, with all that was ever recorded about it."""
+    """An office at a given time, with its full record and accepted message types."""
 
     now: PlacedOffice
     record: Record
@@ -53,14 +53,14 @@ class OfficeDetails:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChangedOffices:
-    """The directory, and the offices that changed after an earlier version of it."""
+    """The current directory, with the offices that changed since an earlier version."""
 
     directory: Directory
     versions: Mapping[str, int]  #: office id → the version that last changed the office
 
 
 def current_directory(engine: sa.Engine) -> Directory:
-    """Return the directory as it is now; a large one takes seconds.
+    """Load the current directory, which takes seconds if it is large.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -77,10 +77,10 @@ def list_offices(
     below: str | None = None,
     unconnected: bool = False,
 ) -> list[PlacedOffice]:
-    """Return the offices that work or are suspended at an instant, in the order of recording.
+    """Return the offices that are active or suspended at a given time, in recorded order.
 
-    ``level`` restricts them to one level, ``below`` to those under the office with this code,
-    ``unconnected`` to those that no connected system acts for.
+    ``level`` restricts them to one level, ``below`` to the subordinates of the office with this
+    code, and ``unconnected`` to offices that no connected system serves.
 
     Raises:
         OfficeUnknownError: no office has or had the code ``below``.
@@ -105,7 +105,7 @@ def list_offices(
 
 
 def describe_office(engine: sa.Engine, code: str, at: datetime) -> OfficeDetails:
-    """Return the office that has a code at an instant, or had it last.
+    """Return the details of the office that has a code at a given time, or last had it.
 
     Raises:
         OfficeUnknownError: no office has or had the code.
@@ -127,10 +127,11 @@ def describe_office(engine: sa.Engine, code: str, at: datetime) -> OfficeDetails
 def office_history(
     engine: sa.Engine, code: str, at: datetime, *, directory: Directory | None = None
 ) -> tuple[str, list[Believed]]:
-    """Return the id of an office, and all facts about it in the order of recording.
+    """Return the id of an office and all facts about it, in the order they were recorded.
 
-    Corrected facts are included, and those of other offices that name this one as successor. The
-    office is found as in :func:`find_record`; the directory is loaded if the caller has none.
+    Corrected facts are included, and so are facts of other offices that name this office as
+    successor. The office is found as in :func:`find_record`. The directory is loaded if the caller
+    passes none.
 
     Raises:
         OfficeUnknownError: no office has or had the code.
@@ -146,9 +147,10 @@ def office_history(
 def changed_offices(
     engine: sa.Engine, *, since: int = 0, directory: Directory | None = None
 ) -> ChangedOffices:
-    """Return the offices that changed after a version of the directory; 0: all offices.
+    """Return the offices that changed after a directory version, or all offices for 0.
 
-    They are those up to the version of ``directory``, which is loaded if the caller has none.
+    Changes are included up to the version of ``directory``, which is loaded if the caller passes
+    none.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -175,7 +177,9 @@ def reload_offices(engine: sa.Engine, known: Directory) -> ChangedOffices | None
 
 
 def export_vn2025(engine: sa.Engine) -> Mapping[str, bytes]:
-    """Return the imported files of the reform of 1 July 2025, by name, from the current directory.
+    """Rebuild the imported files of the 1 July 2025 reform from the current directory.
+
+    The result maps file names to their contents.
 
     Raises:
         AxisError: ``directory.never-imported``: they were never imported.
@@ -188,7 +192,9 @@ def export_vn2025(engine: sa.Engine) -> Mapping[str, bytes]:
 
 
 def find_record(directory: Directory, code: str, at: datetime) -> Record:
-    """Return the office that has a code at an instant, or had it last; an office's id works, too.
+    """Return the record of the office that has a code at a given time, or last had it.
+
+    An office id is accepted instead of a code.
 
     Raises:
         OfficeUnknownError: no office has or had it.

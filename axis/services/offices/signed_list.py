@@ -1,4 +1,4 @@
-"""Signs the list of all offices, which systems then use offline for some days."""
+"""Sign the list of all offices, which systems can then use offline for several days."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SignedList:
-    """The signed bytes: a signed note, then the offices as JSON Lines."""
+    """The signed list of all offices, as a signed note followed by JSON Lines."""
 
     data: bytes
     valid_until: datetime
@@ -30,7 +30,7 @@ def sign_list(
     """Return the list of all offices at ``now``, signed with the notary's key.
 
     Args:
-        settings: they name the key, and how many days the list is valid.
+        settings: the settings with the signing key and the validity of the list in days.
         directory: the current directory.
         versions: office id → the version that last changed the office, for all offices.
         now: the time of signing; fractions of a second are left out.

@@ -1,1 +1,1 @@
-"""Other axes: the links to them, and the packages that are forwarded to them."""
+"""Manage the links to peer axis installations, and forward packages to them."""

@@ -1,6 +1,6 @@
-"""Forwards packages to another axis, and records what became of them there.
+"""Forward packages to a peer axis, and record their delivery status at that peer.
 
-Every step can be repeated, because the same bytes are the same package there too. All functions
+Every step is idempotent, because the peer also identifies a package by its bytes. All functions
 raise DatabaseUnavailableError if the database cannot be reached.
 """
 
@@ -53,16 +53,16 @@ log = logging.getLogger(__name__)
 
 #: Deliveries that are read at once.
 LIMIT: Final = 500
-#: Intervals at which a package is sent again that the other axis does not accept now.
+#: The retry intervals for a package that the peer does not accept at the moment.
 PACE: Final = Pace(first=timedelta(seconds=30), most=timedelta(hours=1))
-#: When a delivery's progress is first queried; the intervals grow up to ``ASK_MOST``.
+#: The delay before a delivery's status is first polled. Intervals grow up to ``ASK_MOST``.
 FIRST_ASK: Final = timedelta(seconds=2)
 ASK_MOST: Final = timedelta(minutes=5)
 
-#: The delivery has changed meanwhile: it has ended here, or was redirected.
+#: Errors that mean that the delivery has meanwhile ended here or was redirected.
 _GONE: Final = (DeliveryOverError, DeliveryUnknownError, TransitionRefusedError)
 
-#: How a final state there is recorded here, with a default cause.
+#: The local step and the default cause for each final state at the peer.
 _ENDS: Final[Mapping[str, tuple[Step, str | None]]] = {
     State.CONFIRMED: (Step.CONFIRM, None),
     State.REFUSED: (Step.REFUSE, "refused-by-system"),
@@ -74,7 +74,7 @@ _ENDS: Final[Mapping[str, tuple[Step, str | None]]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Outgoing:
-    """A package that is being sent to another axis."""
+    """A package that is being forwarded to a peer axis."""
 
     system_id: str  #: the other axis
     bundle: Bundle  #: with the deliveries that may still be forwarded
@@ -85,7 +85,7 @@ class Outgoing:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PeerRefusal:
-    """Why another axis did not accept a package."""
+    """The reason why a peer axis did not accept a package."""
 
     code: str
     title: str
@@ -94,12 +94,12 @@ class PeerRefusal:
 
 
 def body_file(bodies: Bodies, digest: bytes) -> AbstractAsyncContextManager[Path]:
-    """Yield the path of a file with a package or attachment, valid within the block."""
+    """Return a context manager that provides the file path of a package or attachment."""
     return in_threads(bodies.as_file(digest))
 
 
 def waiting_packages(engine: sa.Engine, system_id: str, *, now: datetime) -> Sequence[Bundle]:
-    """Return packages to forward to another axis: urgent first, then oldest."""
+    """Return the packages to forward to a peer axis, urgent first and then oldest first."""
     with transaction(engine) as connection:
         return bundles(connection, system_id, now=now, limit=LIMIT)
 
@@ -107,15 +107,15 @@ def waiting_packages(engine: sa.Engine, system_id: str, *, now: datetime) -> Seq
 def begin_forwarding(
     engine: sa.Engine, sealer: Sealer, system_id: str, bundle: Bundle, *, now: datetime
 ) -> Outgoing | None:
-    """Record that a package is being sent to another axis; None if no delivery waits any more.
+    """Record that a package is being forwarded, or return None if no delivery is pending.
 
-    From here a recall must ask the office there; it cannot stop the delivery here.
+    From this point a recall cannot stop the delivery here, and must go to the office at the peer.
     """
     fetched = []
     with transaction(engine) as connection:
-        for waiting in bundle.deliveries:
+        for pending in bundle.deliveries:
             try:
-                delivery, digest = find_delivery(connection, waiting.id, system_id)
+                delivery, digest = find_delivery(connection, pending.id, system_id)
                 advance(delivery.state, Step.FETCH)
             except _GONE:
                 continue
@@ -136,7 +136,7 @@ def begin_forwarding(
         bundle=replace(bundle, deliveries=tuple(fetched)),
         parts=[part.digest for part in parts],
         acceptance=acceptance,
-        # An entry without a place yet will be placed in the present log.
+        # An entry that has no index yet will be added to the current year's log.
         log=(logged.log if logged else None) or now.year,
     )
 
@@ -150,7 +150,7 @@ def record_acceptance(
     *,
     now: datetime,
 ) -> None:
-    """Record that another axis accepted a package, with its id and ledger entry there."""
+    """Record that a peer axis accepted a package, with the peer's id and ledger entry."""
     accepted = []
     with transaction(engine) as connection:
         for forwarded in sent.bundle.deliveries:
@@ -164,7 +164,7 @@ def record_acceptance(
                     at=max(now, delivery.fetched_at or now),
                     package_id=delivery.package_id,
                     delivery_id=delivery.id,
-                    occurrence=now.isoformat(),  # it may lose the package and accept it again
+                    occurrence=now.isoformat(),  # the peer may lose the package and accept it again
                     prev=delivery.last_entry,
                     body_sha256=sent.bundle.digest,
                     recipient=delivery.address,
@@ -191,11 +191,11 @@ def record_acceptance(
 def refuse(
     engine: sa.Engine, sealer: Sealer, system_id: str, bundle: Bundle, why: str, *, now: datetime
 ) -> None:
-    """End the deliveries of a package whose bytes another axis can never accept."""
+    """Mark the deliveries of a package as refused because the peer can never accept it."""
     with transaction(engine) as connection:
-        for waiting in bundle.deliveries:
+        for pending in bundle.deliveries:
             try:
-                delivery, _ = find_delivery(connection, waiting.id, system_id)
+                delivery, _ = find_delivery(connection, pending.id, system_id)
                 reason = "refused-by-system"
                 take_step(
                     connection, delivery, Step.REFUSE, sealer, now=now, reason=reason, why=why
@@ -207,7 +207,7 @@ def refuse(
 def postpone(
     engine: sa.Engine, system_id: str, package_id: UUID, refusal: PeerRefusal, *, now: datetime
 ) -> None:
-    """Record why another axis did not accept a package, and when it is sent again."""
+    """Record why a peer axis did not accept a package, and schedule a retry."""
     log.warning(
         "another axis has not taken a package; it is sent again later",
         extra={"peer": system_id, "package": str(package_id), "code": refusal.code},
@@ -229,7 +229,7 @@ def postpone(
 def due_progress(
     engine: sa.Engine, system_id: str, *, now: datetime
 ) -> Mapping[UUID, Sequence[Relayed]]:
-    """Return the deliveries whose progress is due to be queried, by the package's id there."""
+    """Return the forwarded deliveries due for a status poll, by the peer's package id."""
     packages: dict[UUID, list[Relayed]] = {}
     with transaction(engine) as connection:
         for relayed in relayed_due(connection, system_id, now=now, limit=LIMIT):
@@ -238,7 +238,7 @@ def due_progress(
 
 
 def ask_later(engine: sa.Engine, deliveries: Iterable[Relayed], *, now: datetime) -> None:
-    """Record that another axis does not say what became of deliveries; it is asked again."""
+    """Schedule another status poll for deliveries whose status the peer did not report."""
     with transaction(engine) as connection:
         for relayed in deliveries:
             note_asked(connection, relayed.delivery_id, at=now, again=_again(relayed, now))
@@ -247,7 +247,7 @@ def ask_later(engine: sa.Engine, deliveries: Iterable[Relayed], *, now: datetime
 def forward_again(
     engine: sa.Engine, deliveries: Collection[Relayed], refusal: PeerRefusal, *, now: datetime
 ) -> None:
-    """Record that another axis no longer has deliveries; they are sent again later."""
+    """Schedule deliveries to be forwarded again because the peer no longer has them."""
     packages = set()
     with transaction(engine) as connection:
         for relayed in deliveries:
@@ -267,10 +267,10 @@ def record_progress(
     *,
     now: datetime,
 ) -> int:
-    """Record what became of a package's deliveries at another axis; return how many have ended.
+    """Record the states that a peer reports for deliveries, and return how many ended.
 
-    ``there`` has the state at each address, and its cause. Open deliveries to an address that is
-    missing there are sent again later.
+    ``there`` maps each address to its state at the peer and the cause. Open deliveries to an
+    address that is missing from it are forwarded again later.
     """
     ended, absent = 0, dict[Relayed, str]()
     with transaction(engine) as connection:
@@ -307,7 +307,7 @@ def _end(
     cause: str | None,
     now: datetime,
 ) -> None:
-    """End a delivery here as it ended there."""
+    """End a local delivery with the final state that the peer reported."""
     step, reason = _ENDS[state]
     why = f"{state} there: {cause or '–'}" if reason else None
     if reason and cause in CAUSES:
@@ -326,19 +326,19 @@ def _end(
 def _recall(
     connection: sa.Connection, delivery: Delivery, sealer: Sealer, *, now: datetime
 ) -> None:
-    """Recall a delivery that only the link has fetched, so that no office must answer the recall.
+    """Recall a delivery that only the peer link has fetched, without involving an office.
 
-    The state table leads from fetched to recalled by way of set aside.
+    The state table leads from fetched to recalled through the parked state.
 
     Raises:
         DeliveryOverError, TransitionRefusedError: it has already ended in another way.
     """
-    aside = take_step(connection, delivery, Step.PARK, sealer, now=now, reason="recalled")
-    aside = replace(aside, fetched_at=None)
-    take_step(connection, aside, Step.RECALL, sealer, now=now, reason="recalled")
+    parked = take_step(connection, delivery, Step.PARK, sealer, now=now, reason="recalled")
+    parked = replace(parked, fetched_at=None)
+    take_step(connection, parked, Step.RECALL, sealer, now=now, reason="recalled")
     stop_requests(connection, delivery.id)
 
 
 def _again(relayed: Relayed, now: datetime) -> datetime:
-    """Return when to query the delivery again."""
+    """Return the time of the next status poll for a forwarded delivery."""
     return now + min(2 * (now - relayed.accepted_at), ASK_MOST)

@@ -1,4 +1,4 @@
-"""Adds other axes, lists them, and records whether the links to them work.
+"""Add and list peer axis installations, and record the health of the links to them.
 
 All functions raise DatabaseUnavailableError if the database cannot be reached.
 """
@@ -30,9 +30,9 @@ __all__ = [
 
 
 def add_peer(engine: sa.Engine, peer: Peer, *, name: str, by: str) -> None:
-    """Add another axis at ``peer.added_at``, or change its address.
+    """Add a peer axis, or change its address, as of ``peer.added_at``.
 
-    The directory gets a system with the same id and this name, unless it has one.
+    A system with the same id and the given name is added to the directory unless it exists.
 
     Raises:
         AxisError: ``peer.other-system``: the id belongs to a system that is not another axis.
@@ -57,19 +57,19 @@ def add_peer(engine: sa.Engine, peer: Peer, *, name: str, by: str) -> None:
 
 
 def list_peers(engine: sa.Engine) -> Sequence[Peer]:
-    """Return the other axes, sorted by id."""
+    """Return the peer axis installations, sorted by id."""
     with transaction(engine) as connection:
         return peers(connection)
 
 
 def list_links(engine: sa.Engine) -> Sequence[tuple[Peer, Backlog]]:
-    """Return the other axes, sorted by id, with the numbers of unfinished deliveries to them."""
+    """Return each peer axis with its backlog of unfinished deliveries, sorted by id."""
     with transaction(engine) as connection:
         return [(peer, backlog(connection, peer.system_id)) for peer in peers(connection)]
 
 
 def record_contact(engine: sa.Engine, system_id: str, failure: str | None, at: datetime) -> None:
-    """Record that the link to another axis works, or why it does not."""
+    """Record that the link to a peer axis works, or the reason why it failed."""
     with transaction(engine) as connection:
         if failure is None:
             note_answer(connection, system_id, at=at)

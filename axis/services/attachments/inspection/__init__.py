@@ -1,1 +1,1 @@
-"""Inspect attachments: report on the signatures of PDF files, and stop malware."""
+"""Inspect attachments to report on PDF signatures and to block malware."""

@@ -11,13 +11,13 @@ from typing import Final
 from axis.envelope.screening import AttachmentFinding, FindingCode
 from axis.errors import AxisError
 
-#: After a failure the daemon is not asked for this long, so that a hanging one delays few packages.
+#: After a failure the daemon is skipped for this long, so that a hung daemon delays few packages.
 _PAUSE_S: Final = 4.0
 _MAX_REPLY: Final = 4096
 
 
 class ClamdScanner:
-    """A client of ``clamd``; it opens one connection for each request.
+    """A client for the ClamAV daemon that opens one connection per request.
 
     Args:
         address: the path of a Unix socket, or ``HOST:PORT``.
@@ -46,7 +46,9 @@ class ClamdScanner:
         return reply
 
     def scan(self, pieces: Iterable[bytes]) -> AttachmentFinding | None:
-        """Return None only if the daemon has scanned the whole file and found nothing.
+        """Scan a file for malware and return the finding, or None if the file is clean.
+
+        None is returned only if the daemon has scanned the whole file.
 
         Raises:
             AxisError: ``attachment.scanner-unavailable``: the daemon does not answer.
@@ -90,7 +92,7 @@ class ClamdScanner:
 
 
 def _stream(connection: socket.socket, pieces: Iterable[bytes]) -> str:
-    """Send a file and return the reply; empty if there is none."""
+    """Send a file to the ClamAV daemon and return its reply, or an empty string."""
     try:
         try:
             connection.sendall(b"zINSTREAM\0")

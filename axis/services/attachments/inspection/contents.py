@@ -13,7 +13,9 @@ from axis.store.bodies import Bodies
 
 
 class AttachmentContents:
-    """The contents of one validated package, which is parsed when an inline one is first needed.
+    """A reader for the attachments of one validated package.
+
+    The package is parsed when an inline attachment is first needed.
 
     Args:
         bodies: the store of detached attachments.

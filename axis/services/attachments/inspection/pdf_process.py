@@ -34,7 +34,7 @@ _LENGTH: Final = struct.Struct(">Q")
 
 
 class PdfReaderProcess:
-    """Reads PDF files one at a time; the child starts with the first file that needs it."""
+    """A child process that reads PDF files one at a time and is started on first use."""
 
     def __init__(self, *, cpu_s: float = CPU_S) -> None:
         self._cpu_s = cpu_s
@@ -48,7 +48,7 @@ class PdfReaderProcess:
         self.close()
 
     def read(self, data: bytes) -> PdfFacts:
-        """Return the facts about a PDF file, or about a ZIP file that wraps one.
+        """Return the signature data of a PDF file, or of a PDF file wrapped in a ZIP file.
 
         Raises:
             AxisError: ``attachment.checker-unavailable``: the child cannot be started.
@@ -73,7 +73,7 @@ class PdfReaderProcess:
                 watchdog.cancel()
 
     def close(self) -> None:
-        """End the child, after the file that it is reading."""
+        """Stop the child process after it has finished the current file."""
         with self._lock:
             self._stop()
 
@@ -114,7 +114,7 @@ def _receive(pipe: IO[bytes]) -> bytes:
 
 
 def _serve(cpu_s: float) -> None:
-    """Answer requests until the parent closes the pipe."""
+    """Handle PDF read requests until the parent process closes the pipe."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # only the parent ends this process
     warnings.simplefilter("ignore")
     logging.disable()
@@ -144,7 +144,10 @@ def _serve(cpu_s: float) -> None:
 
 
 def _limit_process() -> None:
-    """Lower this process's priority and limit its memory; Windows has only the parent's timer."""
+    """Lower the priority of this process and limit its memory.
+
+    On Windows, only the parent's timeout applies.
+    """
     if sys.platform != "win32":
         import resource
 
@@ -155,7 +158,7 @@ def _limit_process() -> None:
 
 
 def _limit_cpu(seconds: float) -> None:
-    """End this process after so much further CPU time; 0 removes the limit."""
+    """Limit this process to the given additional CPU seconds, or remove the limit if 0."""
     if sys.platform != "win32":
         signal.setitimer(signal.ITIMER_PROF, seconds)
 

@@ -45,19 +45,19 @@ def quarantine_deliveries(
     who: str | None = None,
     why: str | None = None,
 ) -> set[UUID]:
-    """Park those of the deliveries whose packages are quarantined; return their ids.
+    """Park the given deliveries if their packages are quarantined, and return their ids.
 
     Every transaction that creates or reopens deliveries calls this before it commits.
     """
     affected = store.filter_quarantined(connection, delivery_ids) if delivery_ids else []
-    steps = [
+    transitions = [
         move(delivery, Event.PARK, sealer=sealer, now=now, reason=QUARANTINED, who=who, why=why)
         for delivery in lock_deliveries(connection, affected).values()
         if can_quarantine(delivery)
     ]
-    append(connection, [step.entry for step in steps if step.entry is not None])
-    save_deliveries(connection, [step.delivery for step in steps])
-    return {step.delivery.id for step in steps}
+    append(connection, [step.entry for step in transitions if step.entry is not None])
+    save_deliveries(connection, [step.delivery for step in transitions])
+    return {step.delivery.id for step in transitions}
 
 
 def list_recipients(engine: sa.Engine, sha256: bytes, *, now: datetime) -> list[FileRecipient]:
@@ -86,7 +86,9 @@ def list_recipients(engine: sa.Engine, sha256: bytes, *, now: datetime) -> list[
 def block_file(
     engine: sa.Engine, sealer: Sealer, sha256: bytes, *, who: str, why: str, now: datetime
 ) -> set[UUID]:
-    """Quarantine the remaining and all future deliveries of a file; return the ids of the former.
+    """Block a file, quarantine its open deliveries, and return their ids.
+
+    All future deliveries of the file are quarantined too.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached; repeating the call is safe.
@@ -104,7 +106,9 @@ def block_file(
 
 
 def unblock_file(engine: sa.Engine, sha256: bytes) -> None:
-    """Let new packages with a file pass again; quarantined deliveries still need a release.
+    """Unblock a file so that new packages containing it are delivered again.
+
+    Deliveries that are already quarantined must still be released.
 
     Raises:
         AxisError: ``attachment.not-blocked``: the file is not blocked.

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 def list_attachment_reports(
     engine: sa.Engine, package_ids: Collection[UUID]
 ) -> Mapping[UUID, Sequence[AttachmentReport]]:
-    """Return the attachments with their current results, for the packages that have some.
+    """Return the current attachment reports of each package that has attachments.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -41,7 +41,7 @@ def list_attachment_reports(
 def check_local_file(
     path: Path, reader: PdfReaderProcess, validator: PdfValidator, *, now: datetime
 ) -> AttachmentReport:
-    """Check the signatures of a file and screen it, as the axis does with an attachment.
+    """Verify the signatures of a local file and screen it like an attachment.
 
     Raises:
         OSError: the file cannot be read.

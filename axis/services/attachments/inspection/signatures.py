@@ -40,7 +40,10 @@ _LEASE: Final = timedelta(minutes=1)
 
 @dataclass(slots=True, kw_only=True)
 class SignatureChecker:
-    """Checks PDF files; it owns a child process, so call :meth:`close` after use."""
+    """A checker for the signatures of PDF attachments.
+
+    It owns a child process, so call :meth:`close` after use.
+    """
 
     engine: sa.Engine
     settings: Settings
@@ -54,7 +57,7 @@ class SignatureChecker:
         self._reader.close()
 
     def check_next(self, sealer: Sealer) -> bool:
-        """Check the attachment that has been due the longest; return whether there was one.
+        """Check the attachment that has been due longest, and return False if none is due.
 
         Raises:
             AxisError: the database, the body store or the child process is unavailable.
@@ -76,7 +79,7 @@ class SignatureChecker:
     def obtain_report(
         self, sha256: bytes, size_bytes: int, read: Callable[[], Iterator[bytes]]
     ) -> store.StoredReport:
-        """Return the stored report of a file; check the file unless that report is final.
+        """Return a file's signature report, checking the file unless a final one is stored.
 
         Raises:
             AxisError: the database, the body store or the child process is unavailable.
@@ -131,7 +134,7 @@ class SignatureChecker:
 
 
 def _name_offices(connection: sa.Connection, report: SignatureReport) -> SignatureReport:
-    """Return a report with the office for which each signer's certificate is registered."""
+    """Add to a signature report the office to which each signer's certificate belongs."""
     signatures = []
     for signature in report.signatures:
         office = None

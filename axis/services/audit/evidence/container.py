@@ -40,7 +40,7 @@ def media_type(name: str) -> str:
 
 
 def write_container(files: Mapping[str, bytes], signatures: bytes, at: datetime) -> bytes:
-    """Return the container; equal files and times give equal bytes."""
+    """Build an ASiC-E container deterministically and return its bytes."""
     written = io.BytesIO()
     with zipfile.ZipFile(written, "w") as archive:
         _add(archive, "mimetype", MIMETYPE.encode(), at, zipfile.ZIP_STORED)
@@ -52,7 +52,7 @@ def write_container(files: Mapping[str, bytes], signatures: bytes, at: datetime)
 
 
 def load_container(path: Path) -> bytes:
-    """Return the bytes of a container file; a file of another format is not loaded.
+    """Read a container file from disk, rejecting files that are not ZIP archives.
 
     Raises:
         AxisError: it is too large, or not a ZIP file.

@@ -40,7 +40,7 @@ from axis.trust.keys import load_key
 from axis.trust.path import judge_of
 from axis.trust.sign import Signer, signer_of
 
-#: Most bytes of separately uploaded attachments in one container.
+#: The maximum total size of the detached attachments in one container.
 PARTS_BYTES: Final = 128 * 1024 * 1024
 
 
@@ -104,30 +104,30 @@ def load_seal(settings: Settings) -> Signer:
 
 
 def _parts(bodies: Bodies, history: DocumentHistory) -> dict[str, bytes]:
-    """Return the separately uploaded attachments: a list of all, and the smaller files.
+    """Return an index of the detached attachments, and the files that fit the size limit.
 
-    Large ones must be handed over separately; their digest is in the list, in the receipt and,
-    signed by the sender, in the package.
+    Larger attachments must be handed over separately. Their digests are in the index, in the
+    receipt and in the package that the sender signed.
     """
     files: dict[str, bytes] = {}
     listed = []
-    room = PARTS_BYTES
-    for package_id, parts in history.parts.items():
-        for part in parts:
-            inside = part.size_bytes <= room and bodies.has(part.digest)
-            name = f"attachments/{part.digest.hex()}.bin"
-            if inside and name not in files:
-                files[name] = bodies.read(part.digest)
-                room -= part.size_bytes
+    remaining_bytes = PARTS_BYTES
+    for package_id, attachments in history.parts.items():
+        for attachment in attachments:
+            is_included = attachment.size_bytes <= remaining_bytes and bodies.has(attachment.digest)
+            name = f"attachments/{attachment.digest.hex()}.bin"
+            if is_included and name not in files:
+                files[name] = bodies.read(attachment.digest)
+                remaining_bytes -= attachment.size_bytes
             listed.append(
                 {
                     "package": str(package_id),
-                    "content_id": part.content_id,
-                    "name": part.name,
-                    "content_type": part.content_type,
-                    "size_bytes": part.size_bytes,
-                    "sha256": part.digest.hex(),
-                    "file": name if inside else None,
+                    "content_id": attachment.content_id,
+                    "name": attachment.name,
+                    "content_type": attachment.content_type,
+                    "size_bytes": attachment.size_bytes,
+                    "sha256": attachment.digest.hex(),
+                    "file": name if is_included else None,
                 }
             )
     if listed:
@@ -183,7 +183,7 @@ def _trust(
     if settings.notary.tsa_url:
         roots = b"".join(root.public_bytes(Encoding.PEM) for root in roots_of(settings))
         files["trust/tsa-roots.pem"] = roots
-    judge = judge_of(open_trust_source(engine, settings).current(skip_unreadable=True))
+    validator = judge_of(open_trust_source(engine, settings).current(skip_unreadable=True))
     with transaction(engine) as connection:
         for digest in sorted({p.certificate for p in history.packages if p.certificate}):
             try:
@@ -191,7 +191,7 @@ def _trust(
             except AxisError:
                 continue  # the package itself contains the certificate
             certificate = read_der(der).x509
-            for about, response in collect_responses(judge, certificate).items():
+            for about, response in collect_responses(validator, certificate).items():
                 files[f"trust/crls/{about[:16]}.ors"] = response
             pem = certificate.public_bytes(Encoding.PEM)
             files[f"trust/certificates/{digest.hex()[:16]}.pem"] = pem
@@ -207,7 +207,7 @@ def _trust(
 
 
 def _stamp(settings: Settings, data: bytes) -> bytes | None:
-    """Return a time stamp token over the seal, or None if the authority is unavailable."""
+    """Return a timestamp token for the seal, or None if the authority is unavailable."""
     if not settings.notary.tsa_url:
         return None
     try:

@@ -1,4 +1,7 @@
-"""Verify an evidence package offline, its seal with another library than the writer's."""
+"""Verify an evidence package offline.
+
+The seal is verified with a different library from the one that created it.
+"""
 
 from __future__ import annotations
 
@@ -32,8 +35,8 @@ class Evidence:
     seal_sha256: str  #: fingerprint of the certificate that sealed it
     seal_subject: str
     receipts: Mapping[str, VerifiedReceipt]  #: by file name
-    packages: Mapping[str, str]  #: file name of each package to its SHA-256 in hexadecimal
-    stamped: Mapping[str, datetime]  #: file name of each time stamp to its time
+    packages: Mapping[str, str]  #: the SHA-256 of each package in hexadecimal, by file name
+    stamped: Mapping[str, datetime]  #: the time of each timestamp, by file name
 
 
 def verify_evidence(
@@ -44,7 +47,7 @@ def verify_evidence(
     seal_sha256: str | None = None,
     tsa_roots: Iterable[x509.Certificate] = (),
 ) -> Evidence:
-    """Verify a container.
+    """Verify the seal, receipts and contents of an evidence package.
 
     Args:
         content: the file.

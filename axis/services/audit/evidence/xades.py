@@ -1,4 +1,4 @@
-"""Create the container's signature: XAdES (EN 319 132-1) over the SHA-256 of every file. Pure."""
+"""Create a XAdES signature (EN 319 132-1) over the SHA-256 of every file in a container."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def sign_files(
     at: datetime,
     stamp: Callable[[bytes], bytes | None] = lambda data: None,
 ) -> bytes:
-    """Sign the files; return ``META-INF/signatures0.xml``.
+    """Sign the files of a container and return ``META-INF/signatures0.xml``.
 
     Args:
         files: the files by their names in the container.
@@ -48,12 +48,12 @@ def sign_files(
         _D.CanonicalizationMethod(Algorithm=EXCLUSIVE),
         _D.SignatureMethod(Algorithm=signer.algorithm),
     )
-    for place, (name, content) in enumerate(files.items()):
+    for index, (name, content) in enumerate(files.items()):
         info.append(
             _D.Reference(
                 _D.DigestMethod(Algorithm=SHA256),
                 _D.DigestValue(_digest(content)),
-                Id=f"r{place}",
+                Id=f"r{index}",
                 URI=quote(name),
             )
         )
@@ -97,8 +97,8 @@ def _properties(
     files: Mapping[str, bytes], media_types: Mapping[str, str], signer: Signer, at: datetime
 ) -> etree._Element:
     formats = [
-        _X.DataObjectFormat(_X.MimeType(media_types[name]), ObjectReference=f"#r{place}")
-        for place, name in enumerate(files)
+        _X.DataObjectFormat(_X.MimeType(media_types[name]), ObjectReference=f"#r{index}")
+        for index, name in enumerate(files)
     ]
     properties: etree._Element = _X.SignedProperties(
         _X.SignedSignatureProperties(

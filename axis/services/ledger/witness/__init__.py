@@ -1,5 +1,6 @@
-"""A witness (C2SP tlog-witness): it cosigns a checkpoint only if it extends the last one.
+"""Run a C2SP witness, which cosigns a checkpoint only if it extends the previous one.
 
-Provinces and ministries each run one on their own machine, with their own key and their own SQLite
-file, which stores the last checkpoint of every log. It does not depend on an axis installation.
+The protocol is tlog-witness. Provinces and ministries each run a witness on their own machine, with
+their own key and their own SQLite file, which stores the last checkpoint of every log. A witness
+does not depend on an axis installation.
 """

@@ -1,4 +1,4 @@
-"""The HTTP API of the witness: ``POST /add-checkpoint``, and ``GET /`` for people."""
+"""The HTTP API of the witness, which cosigns checkpoints and shows its verifier key."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ def make_app(witness: Witness, key: VerifierKey) -> Starlette:
 
     async def add_checkpoint(request: Request) -> Response:
         body = b""
-        async for part in request.stream():
-            body += part
+        async for chunk in request.stream():
+            body += chunk
             if len(body) > MAX_REQUEST_BYTES:
                 return PlainTextResponse("too long\n", 413)
         try:

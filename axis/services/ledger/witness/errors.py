@@ -1,4 +1,4 @@
-"""Errors of a witness, each with its HTTP status in tlog-witness."""
+"""Errors of a witness, each with the HTTP status that the tlog-witness protocol defines."""
 
 from __future__ import annotations
 
@@ -8,20 +8,20 @@ from axis.errors import AxisError
 
 
 class WitnessError(AxisError):
-    """The root of a witness's refusals."""
+    """The base class of errors with which a witness rejects a request."""
 
     status: ClassVar[int] = 400  #: HTTP status of c2sp.org/tlog-witness
 
 
 class RequestMalformedError(WitnessError):
-    """The request is not of the form of add-checkpoint."""
+    """The request is not a well-formed add-checkpoint request."""
 
     code = "witness.request-malformed"
     status = 400
 
 
 class LogUnknownError(WitnessError):
-    """The witness does not follow this log."""
+    """The witness is not configured to follow the requested log."""
 
     code = "witness.log-unknown"
     status = 404
@@ -35,27 +35,27 @@ class LogSignatureError(WitnessError):
 
 
 class OldSizeError(WitnessError):
-    """The request goes out from another checkpoint than the last one cosigned."""
+    """The request's old size differs from the size of the last cosigned checkpoint."""
 
     code = "witness.old-size"
     status = 409
 
 
 class ContradictionError(WitnessError):
-    """The checkpoint contradicts the last one cosigned."""
+    """The checkpoint is inconsistent with the last cosigned checkpoint."""
 
     code = "witness.contradiction"
     status = 422
 
 
 class SameSizeContradictionError(ContradictionError):
-    """Two checkpoints of the same size with different roots: a split view."""
+    """Two checkpoints have the same size but different roots, which is a split view."""
 
     code = "witness.split-view"
     status = 409
 
 
 class WitnessUnusableError(AxisError):
-    """The witness does not answer as a witness does."""
+    """The witness is unreachable or did not return a valid cosignature."""
 
     code = "witness.unusable"

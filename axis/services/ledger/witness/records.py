@@ -1,4 +1,4 @@
-"""The witness's database: the last checkpoint of each log, and checkpoints that contradicted it."""
+"""Store a witness's last checkpoint of each log, and any contradicting checkpoints."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _SUSPECT = sa.Table(
 
 
 class FollowedLog(NamedTuple):
-    """A log, and the last of its checkpoints that was cosigned."""
+    """A log that a witness follows, with the size and time of its last cosignature."""
 
     origin: str
     size: int
@@ -43,9 +43,9 @@ class FollowedLog(NamedTuple):
 
 
 class Contradiction(NamedTuple):
-    """A checkpoint that a log signed although it contradicts the last one."""
+    """A signed checkpoint that contradicts the last cosigned checkpoint of its log."""
 
-    code: str  #: of the error that the log was answered with
+    code: str  #: the error code that was returned to the log
     last: str
     note: str
 
@@ -64,7 +64,7 @@ def last_note(connection: sa.Connection, origin: str) -> str | None:
 
 
 def keep_last(connection: sa.Connection, origin: str, note: str, at: datetime) -> None:
-    """Store a checkpoint as the last one of its log."""
+    """Store a checkpoint as the last cosigned checkpoint of its log."""
     connection.execute(sa.delete(_LAST).where(_LAST.c.origin == origin))
     connection.execute(sa.insert(_LAST).values(origin=origin, note=note, at=at))
 
@@ -72,7 +72,7 @@ def keep_last(connection: sa.Connection, origin: str, note: str, at: datetime) -
 def keep_suspect(
     connection: sa.Connection, origin: str, last: str, note: str, code: str, at: datetime
 ) -> None:
-    """Store a checkpoint that the log signed although it contradicts the last one."""
+    """Store a signed checkpoint that contradicts the last cosigned checkpoint."""
     connection.execute(
         sa.insert(_SUSPECT).values(origin=origin, last=last, note=note, code=code, at=at)
     )
@@ -90,7 +90,7 @@ def list_contradictions(records: sa.Engine) -> list[Contradiction]:
 
 
 def list_followed(records: sa.Engine) -> list[FollowedLog]:
-    """Return the logs that were cosigned, by origin.
+    """Return the logs that this witness has cosigned, ordered by origin.
 
     Raises:
         DatabaseUnavailableError: the file cannot be read.

@@ -1,4 +1,4 @@
-"""Decides whether a checkpoint may be cosigned (C2SP tlog-witness, add-checkpoint). Pure."""
+"""Decide whether a checkpoint may be cosigned (C2SP tlog-witness, add-checkpoint)."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _MAX_PROOF: Final = 63
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Request:
-    """A parsed add-checkpoint request; nothing in it is verified yet."""
+    """A parsed but not yet verified add-checkpoint request."""
 
     old_size: int
     proof: tuple[bytes, ...]
@@ -35,7 +35,7 @@ class Request:
 
 
 def parse_request(body: bytes) -> Request:
-    """Parse a request.
+    """Parse the body of an add-checkpoint request.
 
     Raises:
         RequestMalformedError: it is not a valid add-checkpoint request.
@@ -80,9 +80,10 @@ def log_of(request: Request, logs: Mapping[str, VerifierKey]) -> VerifierKey:
 
 
 def judge(request: Request, log_key: VerifierKey, last: Checkpoint | None) -> Checkpoint:
-    """Return the checkpoint to cosign, which becomes the last one of its log.
+    """Validate an add-checkpoint request and return the checkpoint to cosign.
 
-    The caller must store it before responding, in one transaction with this check.
+    The caller must store it as the last checkpoint of its log before responding, in the same
+    transaction as this check.
 
     Raises:
         LogSignatureError: the log's signature is missing or invalid.

@@ -1,4 +1,4 @@
-"""Handle add-checkpoint requests: check, store and cosign."""
+"""Handle add-checkpoint requests by validating, storing and cosigning the checkpoint."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from axis.store.engine import transaction
 
 
 class Witness:
-    """Cosigns the checkpoints of the logs that it follows."""
+    """A witness that cosigns the checkpoints of the logs that it follows."""
 
     def __init__(
         self,
@@ -25,14 +25,14 @@ class Witness:
         logs: Iterable[VerifierKey],
         now: Callable[[], datetime],
     ) -> None:
-        """Follow logs by their verifier keys, whose names are their origins."""
+        """Follow the logs with the given verifier keys, whose names are the logs' origins."""
         self._records = records
         self._signer = signer
         self._logs = {key.name: key for key in logs}
         self._now = now
 
     def add_checkpoint(self, body: bytes) -> str:
-        """Handle an add-checkpoint request; return our cosignature line.
+        """Handle an add-checkpoint request and return this witness's cosignature line.
 
         Raises:
             WitnessError: the request is refused; ``status`` is the HTTP status of the response.
@@ -43,17 +43,18 @@ class Witness:
         key = log_of(request, self._logs)
         now = self._now()
         try:
-            # 2. Judge and keep in one transaction that locks out all others: two requests at once
-            #    cannot both go out from the same checkpoint. Kept before it is answered.
+            # 2. Validate and store in one exclusive transaction, so that two concurrent requests
+            #    cannot both extend the same checkpoint. The checkpoint is stored before the
+            #    response is sent.
             with transaction(self._records) as connection:
-                kept = last_note(connection, key.name)
-                last = parse_checkpoint(parse_note(kept).text) if kept else None
+                stored_note = last_note(connection, key.name)
+                last = parse_checkpoint(parse_note(stored_note).text) if stored_note else None
                 checkpoint = judge(request, key, last)
                 keep_last(connection, key.name, request.note, now)
         except ContradictionError as error:
             # 3. The log signed a contradictory checkpoint: store it as evidence.
             with transaction(self._records) as connection:
-                keep_suspect(connection, key.name, kept or "", request.note, error.code, now)
+                keep_suspect(connection, key.name, stored_note or "", request.note, error.code, now)
             raise
-        # 4. Cosign. After a crash before this step, the log repeats the request and gets it.
+        # 4. Cosign. After a crash before this step, the log retries and gets its cosignature.
         return f"{self._signer.cosign(str(checkpoint), now)}\n"
