@@ -1,8 +1,9 @@
-"""The base of all errors: a code for machines, texts for people, and a fault for the relay.
+"""Define the base error class and load the catalogue of error codes.
 
-``errors.toml`` has a row for each code. An error has a class of its own only where the program
-catches it. Texts are templates over ``facts``, which must not contain secrets or any content of a
-document except the invalid field.
+Each error has a machine-readable code, translated messages and a fault category for the relay.
+``errors.toml`` has a row for each code. An error has a class of its own only if the program catches
+it. Messages are templates that are filled from ``facts``, which must not contain secrets or any
+content of a document except the invalid field.
 """
 
 from __future__ import annotations
@@ -22,11 +23,14 @@ Fact = str | int | None
 
 
 class Fault(StrEnum):
-    """Who must act before the package can be accepted; the relay branches only on this."""
+    """The category of an error, which determines who must act to resolve it.
 
-    INPUT = "input"  #: these bytes can never pass: send a rejection, do not retry
-    OUTAGE = "outage"  #: cannot tell yet: retry with backoff, then hold and alert
-    AXIS = "axis"  #: our bug or a broken invariant: stop and page
+    The relay chooses how to handle a failed package from this category alone.
+    """
+
+    INPUT = "input"  #: the package can never be accepted: send a rejection, do not retry
+    OUTAGE = "outage"  #: a temporary failure: retry with backoff, then hold and alert
+    AXIS = "axis"  #: a bug or a broken invariant: stop and page an operator
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,15 +52,15 @@ class ErrorEntry:
     hint_en: str  #: the next step for the person who reads the error
     hint_vi: str
     rule: str | None = None  #: for errors in a package: the source of the requirement
-    verdict: str | None = None  #: for problems of an installation: how bad they are
-    about: str | None = None  #: the fact that identifies the affected thing; None: the axis
+    verdict: str | None = None  #: for problems of an installation: the severity
+    about: str | None = None  #: the fact that identifies the affected object; None: the axis
 
     def text(self, lang: Lang) -> str:
-        """Return the template of the text."""
+        """Return the message template in the given language."""
         return self.vi if lang == "vi" else self.en
 
     def hint(self, lang: Lang) -> str:
-        """Return the template of the next step."""
+        """Return the template of the suggested next step in the given language."""
         return self.hint_vi if lang == "vi" else self.hint_en
 
 
@@ -70,37 +74,37 @@ class Refusal:
     place: Place | None = None
 
     def text(self, lang: Lang = "en") -> str:
-        """Return the text for people; an unknown code, from a newer version, is returned itself."""
+        """Return the translated message, or the code itself if this version does not know it."""
         entry = self._entry()
         return entry.text(lang).format_map(_Spoken(self.facts, lang)) if entry else self.code
 
     def hint(self, lang: Lang = "en") -> str:
-        """Return the next step for the person who reads the error."""
+        """Return the suggested next step in the given language."""
         entry = self._entry()
         return entry.hint(lang).format_map(_Spoken(self.facts, lang)) if entry else self.code
 
     def title(self, lang: Lang = "en") -> str:
-        """Return the text without what differs from case to case, for lists that count them."""
+        """Return the message without its variable details, for grouping and counting errors."""
         entry = self._entry()
         text = entry.text(lang) if entry else self.code
         return _FACT.sub("…", _DETAILS.split(text, maxsplit=1)[0])
 
     def _entry(self) -> ErrorEntry | None:
-        """Return the row with the texts; the fact ``problem`` names a more exact one."""
+        """Return the catalogue entry, preferring the more specific code in the ``problem`` fact."""
         rows = catalogue()
         return rows.get(str(self.facts.get("problem"))) or rows.get(self.code)
 
 
-#: In the template of a text: a fact, and where the details begin.
+#: A placeholder in a message template, and the punctuation that introduces the details.
 _FACT: Final = re.compile(r"\{\w+\}")
 _DETAILS: Final = re.compile(r": | \(|; ")
 
 
 class AxisError(Exception):
-    """An error with a code of the catalogue; the base of the classes for those that are caught.
+    """An error with a code from the catalogue, and the base class of all specific errors.
 
     Args:
-        code: a code of the catalogue; a class has its own.
+        code: a code from the catalogue; a subclass supplies its own.
         place: the position of the error in the package, if it has one.
         facts: the values for the templates, such as ``expected`` and ``got``.
     """
@@ -131,11 +135,11 @@ class AxisError(Exception):
 
     @property
     def refusal(self) -> Refusal:
-        """This error as a value."""
+        """This error as a serialisable value."""
         return Refusal(code=self.code, fault=self.fault, facts=self.facts, place=self.place)
 
     def describe_cause(self) -> dict[str, Any]:
-        """Return facts with which another error quotes this one as ``{cause}`` and ``{next}``."""
+        """Return the facts that let another error quote this one as ``{cause}`` and ``{next}``."""
         refusal = self.refusal
         return {
             "cause_code": str(self.facts.get("problem") or self.code),
@@ -146,14 +150,14 @@ class AxisError(Exception):
         }
 
 
-#: The classes that have a code of their own.
+#: The error classes that define their own code, by code.
 _CLASSES: Final[dict[str, type[AxisError]]] = {}
 _FILES: Final = [Path(__file__).with_name("errors.toml")]
 
 
 @cache
 def catalogue() -> Mapping[str, ErrorEntry]:
-    """Return what is known about every code."""
+    """Return the catalogue entries of all error codes."""
     rows: dict[str, Any] = {}
     for file in _FILES:
         rows |= tomllib.loads(file.read_text(encoding="utf-8"))
@@ -164,13 +168,13 @@ def catalogue() -> Mapping[str, ErrorEntry]:
 
 
 def add_catalogue(file: Path) -> None:
-    """Add the codes of a protocol, in the form of ``errors.toml``."""
+    """Register the error codes of a protocol from a file in the ``errors.toml`` format."""
     _FILES.append(file)
     catalogue.cache_clear()
 
 
 def error_of(refusal: Refusal) -> AxisError:
-    """Convert a refusal to an exception; an unknown code gives an internal error."""
+    """Convert a refusal to an exception, or to an internal error if its code is unknown."""
     if refusal.code not in catalogue():
         return AxisError(got=refusal.code)
     return _rebuild(
@@ -187,7 +191,7 @@ def _rebuild(
 
 
 class _Spoken(dict[str, Fact]):
-    """The facts as people read them: instants in Vietnam's time, missing ones as a dash."""
+    """Template values for display, with times in Vietnam time and a dash for missing values."""
 
     def __init__(self, facts: Mapping[str, Fact], lang: Lang) -> None:
         super().__init__(facts)
@@ -202,7 +206,7 @@ class _Spoken(dict[str, Fact]):
         return str(self.get(f"{key}_{self.lang}", "–"))
 
 
-#: Facts that the axis writes itself, never text of a document.
+#: Facts that hold timestamps. The axis writes them itself; they never come from a document.
 _INSTANTS: Final = frozenset(
     {"at", "now", "seen", "since", "until", "closed_at", "signed_at", "start"}
 )
@@ -210,7 +214,10 @@ _VIETNAM: Final = timezone(timedelta(hours=7))
 
 
 def in_vietnam(value: Fact, lang: Lang) -> Fact:
-    """Return an ISO 8601 instant with an offset in Vietnam's time; other values unchanged."""
+    """Format an ISO 8601 timestamp in Vietnam time.
+
+    Other values, including timestamps without an offset, are returned unchanged.
+    """
     try:
         at = datetime.fromisoformat(str(value))
         if at.tzinfo is None:

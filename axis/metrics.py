@@ -1,7 +1,7 @@
-"""Count and observe metrics; each process stores its values in files in a folder of the machine.
+"""Define and record Prometheus metrics, which each process stores in local files.
 
-The files are the client library's (mmap, one for each process and kind): counting needs no system
-call, and the values survive a crash. ``axis metrics`` adds them up.
+The files belong to the client library (mmap, one per process and metric type). Recording needs no
+system call, and the values survive a crash. ``axis metrics`` aggregates them.
 """
 
 from __future__ import annotations
@@ -20,7 +20,10 @@ _counters: dict[str, Any] = {}
 
 
 def begin_counting(folder: Path, process: str) -> None:
-    """Start counting, in files under ``folder``; a second call in a process has no effect."""
+    """Start recording metrics in files under ``folder``.
+
+    A second call in the same process has no effect.
+    """
     if _counters:
         return
     folder.mkdir(parents=True, exist_ok=True)
@@ -29,22 +32,22 @@ def begin_counting(folder: Path, process: str) -> None:
 
     registry = CollectorRegistry()
     for metric in COUNTED:
-        words = (metric.name, metric.en, metric.labels)
+        arguments = (metric.name, metric.en, metric.labels)
         if metric.kind is Kind.COUNTER:
-            _counters[metric.name] = Counter(*words, registry=registry)
+            _counters[metric.name] = Counter(*arguments, registry=registry)
         else:
-            _counters[metric.name] = Histogram(*words, registry=registry, buckets=metric.buckets)
+            _counters[metric.name] = Histogram(*arguments, registry=registry, buckets=metric.buckets)
     count("axis_process_starts", process=process)
 
 
 def count(name: str, by: float = 1, /, **labels: str) -> None:
-    """Add to a counter of the table."""
+    """Increment a counter metric."""
     if _counters:
         _counter(name, labels).inc(by)
 
 
 def observe(name: str, value: float, /, **labels: str) -> None:
-    """Add a value to a histogram of the table."""
+    """Record a value in a histogram metric."""
     if _counters:
         _counter(name, labels).observe(value)
 
@@ -57,7 +60,7 @@ def _counter(name: str, labels: dict[str, str]) -> Any:
 
 
 def end_counting() -> None:
-    """Stop counting; for tests, which share a process."""
+    """Stop recording metrics, for tests that share a process."""
     _counters.clear()
     os.environ.pop(VARIABLE, None)
 
@@ -72,7 +75,7 @@ class Kind(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Metric:
-    """One metric."""
+    """The definition of a Prometheus metric."""
 
     name: str  #: without the suffix ``_total`` of counters
     kind: Kind
@@ -83,14 +86,17 @@ class Metric:
 
     @property
     def shown(self) -> str:
-        """The name for queries; a histogram has ``_bucket``, ``_sum`` and ``_count``."""
+        """The metric name to use in queries.
+
+        The series of a histogram add the suffixes ``_bucket``, ``_sum`` and ``_count``.
+        """
         return f"{self.name}_total" if self.kind is Kind.COUNTER else self.name
 
 
 _SHORT: Final = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30)
 _LONG: Final = (0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 4 * 3600, 24 * 3600, 7 * 24 * 3600)
 
-#: Metrics that processes count while they work, added up over the processes of a machine.
+#: Metrics that processes record as they work, summed over the processes of a machine.
 COUNTED: Final = (
     Metric(
         name="axis_packages",
@@ -172,7 +178,7 @@ COUNTED: Final = (
     ),
 )
 
-#: Metrics that are read from the database, RabbitMQ and the disks when Prometheus asks.
+#: Metrics that are read from the database, RabbitMQ and the disks on each Prometheus scrape.
 SHOWN: Final = (
     Metric(
         name="axis_database_up",

@@ -1,4 +1,4 @@
-"""Sections of the settings: package storage, monitoring, reports, and permissions."""
+"""Define the settings sections for package storage, monitoring, reports and permissions."""
 
 from __future__ import annotations
 
@@ -9,27 +9,27 @@ import msgspec
 
 
 class Section(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """A section of the file; unknown keys are refused."""
+    """The base class of settings sections, which refuses unknown keys."""
 
 
 class BodiesSettings(Section, frozen=True):
-    """The storage of package bytes."""
+    """Settings for the storage of package and attachment bodies."""
 
-    path: str = "bodies"  #: folder, on a disk that keeps what was synced; with S3: for what comes
-    url: str = ""  #: ``s3://BUCKET/PREFIX`` where there are several machines; empty: the folder
-    endpoint: str = ""  #: URL of the S3 service; empty: that of AWS in ``region``
+    path: str = "bodies"  #: folder on a disk that honours fsync; with S3, holds incoming data
+    url: str = ""  #: ``s3://BUCKET/PREFIX`` if there are several machines; empty: use ``path``
+    endpoint: str = ""  #: URL of the S3 service; empty: the AWS endpoint in ``region``
     region: str = "us-east-1"  #: region that requests are signed for
     credentials: str = ""  #: path of an AWS credentials file; empty: the ``AWS_…`` variables
-    ca: str = ""  #: PEM file of authorities that the service's certificate may end in, too
-    timeout_s: float = 30.0  #: a request failed when the service sends nothing for so long
+    ca: str = ""  #: PEM file of additional CAs trusted for the S3 service's certificate
+    timeout_s: float = 30.0  #: a request fails if the service sends nothing for this long
 
 
 class AttachmentSettings(Section, frozen=True):
-    """The signature check of attached PDF files, and the protection against malware."""
+    """Settings for PDF signature checks and malware protection."""
 
     executables: Literal["auto", "quarantine", "warn"] = "auto"  #: ``auto`` warns after an upgrade
     clamd: str = ""  #: socket path or ``HOST:PORT`` of ClamAV's daemon; empty: no virus scan
-    clamd_timeout_s: float = 8.0  #: maximum wait for the daemon's answer about one file
+    clamd_timeout_s: float = 8.0  #: maximum wait for the daemon's response for one file
     check_revocation: bool = True  #: check whether the signers' certificates were revoked
     reject: tuple[Literal["invalid", "unsigned", "indeterminate"], ...] = ()  #: refused statuses
     reject_systems: tuple[str, ...] = ()  #: sending systems that ``reject`` applies to; empty: all
@@ -41,99 +41,99 @@ class AttachmentSettings(Section, frozen=True):
 
 
 class DoctorSettings(Section, frozen=True):
-    """Thresholds of the checks of ``axis doctor``."""
+    """Thresholds for the health checks of ``axis doctor``."""
 
-    answer_s: float = 4.0  #: a check that has not ended after so long cannot tell
-    certificate_days: tuple[int, ...] = (60, 30, 7)  #: days before its end that one is told of
-    list_hours: float = 12.0  #: a revocation list must be good for so much longer
-    clock_s: float = 2.0  #: clocks may differ by so much
-    notary_s: float = 60.0  #: entries may wait so long for their signature
-    express_s: float = 600.0  #: an urgent document may wait so long in the intake or untold
-    normal_s: float = 3600.0  #: any other document
-    disk_days: float = 30.0  #: disks must have room for so many days more, at the pace of the week
-    quiet_factor: float = 3.0  #: a system is quiet after so often its usual silence
-    quiet_least_h: float = 8.0  #: … but never before so many hours of working days
+    answer_s: float = 4.0  #: timeout of a check, after which its result is unknown
+    certificate_days: tuple[int, ...] = (60, 30, 7)  #: warn this many days before expiry
+    list_hours: float = 12.0  #: minimum remaining validity of a revocation list
+    clock_s: float = 2.0  #: maximum difference between clocks
+    notary_s: float = 60.0  #: maximum time that a ledger entry may stay unsigned
+    express_s: float = 600.0  #: maximum wait of an urgent document for intake or notification
+    normal_s: float = 3600.0  #: the same limit for all other documents
+    disk_days: float = 30.0  #: days that free disk space must last at the past week's growth rate
+    quiet_factor: float = 3.0  #: a system is quiet after this multiple of its usual silence
+    quiet_least_h: float = 8.0  #: minimum silence of a quiet system, in hours of working days
 
 
 class AlertSettings(Section, frozen=True):
-    """Recipients and timing of alerts."""
+    """Settings for the recipients, timing and delivery of alerts."""
 
-    every_s: float = 60.0  #: how often the clock runs the checks and looks for what is to be told
-    settle_s: float = 120.0  #: what is over again within so long is told to nobody
-    mail_to: tuple[str, ...] = ()  #: addresses that are told of everything
-    escalate_to: tuple[str, ...] = ()  #: addresses that are told of what nobody saw to
-    escalate_after_s: float = 3600.0  #: … within so long
-    again_s: float = 86400.0  #: what goes on and was not seen to is told again after so long
-    webhooks: tuple[str, ...] = ()  #: https addresses that get signed notices, by ``[courier] key``
+    every_s: float = 60.0  #: how often the scheduler runs the checks and looks for alerts to send
+    settle_s: float = 120.0  #: no alert is sent for an alarm that is resolved within this time
+    mail_to: tuple[str, ...] = ()  #: addresses that receive all alerts
+    escalate_to: tuple[str, ...] = ()  #: addresses that receive alerts nobody acknowledged
+    escalate_after_s: float = 3600.0  #: time after which an unacknowledged alert is escalated
+    again_s: float = 86400.0  #: interval for repeating the alert of an open, unacknowledged alarm
+    webhooks: tuple[str, ...] = ()  #: https URLs that receive alerts, signed with ``[courier] key``
     lang: Literal["vi", "en"] = "vi"  #: language of the messages
-    name: str = ""  #: of this installation, in subjects; empty: the name of the machine
-    mail_from: str = ""  #: sender's address; empty: ``axis@`` and the name of the machine
-    smtp_host: str = ""  #: the mail server; empty: no mail goes out
-    smtp_port: int = 587  #: its port
+    name: str = ""  #: name of this installation in mail subjects; empty: the host name
+    mail_from: str = ""  #: sender's address; empty: ``axis@`` and the host name
+    smtp_host: str = ""  #: the mail server; empty: no mail is sent
+    smtp_port: int = 587  #: port of the mail server
     smtp_security: str = "starttls"  #: ``starttls``, ``tls`` or, on one machine, ``none``
-    smtp_user: str = ""  #: account there; empty: none is needed
-    smtp_password: str = ""  #: path of the file with its password
-    smtp_ca: str = ""  #: PEM file of authorities that the server's certificate may end in, too
-    smtp_timeout_s: float = 20.0  #: the server must have taken a message within so long
-    retry_first_s: float = 30.0  #: the first wait after a message was not taken; it doubles
-    retry_most_s: float = 3600.0  #: the longest such wait
+    smtp_user: str = ""  #: account on the mail server; empty: no authentication
+    smtp_password: str = ""  #: path of the file with the account's password
+    smtp_ca: str = ""  #: PEM file of additional CAs trusted for the mail server's certificate
+    smtp_timeout_s: float = 20.0  #: maximum time for the mail server to accept a message
+    retry_first_s: float = 30.0  #: initial retry delay after a failed message; doubles each time
+    retry_most_s: float = 3600.0  #: maximum retry delay
 
 
 class MetricSettings(Section, frozen=True):
-    """Metrics for Prometheus."""
+    """Settings for the Prometheus metrics endpoint."""
 
     host: str = "127.0.0.1"  #: address that ``axis metrics`` listens on
-    port: int = 8049  #: its port; 0: ``axis serve`` starts no metrics, and nothing is counted
-    folder: str = "metrics"  #: where the processes of this machine keep their counts
-    records: bool = True  #: also read the records; one machine of several is enough
-    records_s: float = 15.0  #: the records are read at most so often
+    port: int = 8049  #: port to listen on; 0: ``axis serve`` neither serves nor records metrics
+    folder: str = "metrics"  #: folder in which this machine's processes store their metrics
+    records: bool = True  #: also report metrics from the database; one machine of several is enough
+    records_s: float = 15.0  #: minimum interval between reads of these metrics
 
 
 class WorkdaySettings(Section, frozen=True):
     """Exceptions to the built-in calendar of working days."""
 
-    off: tuple[date, ...] = ()  #: days off besides, such as ``["2026-01-02"]``
-    worked: tuple[date, ...] = ()  #: days worked all the same, such as a Saturday for a day off
+    off: tuple[date, ...] = ()  #: additional days off, such as ``["2026-01-02"]``
+    worked: tuple[date, ...] = ()  #: additional working days, such as a make-up Saturday
 
 
 class ScheduledReport(Section, frozen=True):
-    """A report that is written regularly: a ``[[reports.schedule]]``."""
+    """The settings of one scheduled report, from a ``[[reports.schedule]]`` table."""
 
-    name: str  #: begins the names of its files; small letters, digits and hyphens
+    name: str  #: prefix of the file names; lower-case letters, digits and hyphens
     report: str  #: ``daily``, ``weekly`` or ``monthly``
     office: str = ""  #: code of one office
-    province: str = ""  #: code of a province: it and all below it
+    province: str = ""  #: code of a province, including all offices below it
     level: str = ""  #: ``central``, ``provincial`` or ``commune``
-    by: str = "office"  #: what is counted together: ``office``, ``level`` or ``province``
+    by: str = "office"  #: grouping of the rows: ``office``, ``level`` or ``province``
     formats: tuple[str, ...] = ("pdf",)  #: ``pdf``, ``xlsx``, ``html``, ``csv``, ``json``
-    folder: str = "reports"  #: where its files go
-    at: str = ""  #: not before this time of the day, such as ``13:30``; empty: when it is closed
+    folder: str = "reports"  #: folder for the report files
+    at: str = ""  #: earliest time of day, such as ``13:30``; empty: when the period is closed
     lang: str = "vi"  #: ``vi`` or ``en``
     mail_to: tuple[str, ...] = ()  #: addresses that get the files
 
 
 class ReportSettings(Section, frozen=True):
-    """Scheduled reports."""
+    """Settings for scheduled reports."""
 
     schedule: tuple[ScheduledReport, ...] = ()  #: see ``docs/operate/reports.md``
-    every_s: float = 20.0  #: how often the clock looks for figures to close and files to write
+    every_s: float = 20.0  #: how often the scheduler closes periods and writes due reports
 
 
 class LogSettings(Section, frozen=True):
-    """Logging on stderr."""
+    """Settings for logging to stderr."""
 
-    format: str = "text"  #: ``text``, or ``json``: an object on a line for each event
+    format: str = "text"  #: ``text``, or ``json`` for one JSON object per line and event
     level: str = "warning"  #: ``debug``, ``info`` (a line for each package), ``warning``, ``error``
 
 
 class TelemetrySettings(Section, frozen=True):
-    """Traces of packages by OpenTelemetry; needs the extra ``axis[telemetry]``."""
+    """Settings for OpenTelemetry tracing, which requires the extra ``axis[telemetry]``."""
 
     endpoint: str = ""  #: OTLP over HTTP, such as ``http://127.0.0.1:4318/v1/traces``; empty: none
 
 
 class WitnessSettings(Section, frozen=True):
-    """A witness for the logs of other installations."""
+    """Settings for the witness that cosigns the logs of other installations."""
 
     name: str = "witness.example"  #: name of its key, a URL without scheme
     key: str = "witness.key"  #: path of its key (PEM, Ed25519), which is used for nothing else
@@ -144,20 +144,20 @@ class WitnessSettings(Section, frozen=True):
 
 
 class PeopleSettings(Section, frozen=True):
-    """Commands that need the approval of a second person."""
+    """Settings for the commands that require approval by a second administrator."""
 
-    two_persons: tuple[str, ...] = ()  #: commands, or nouns, that a second person must approve
+    two_persons: tuple[str, ...] = ()  #: commands or command groups that need a second approver
 
 
 class PolicySettings(Section, frozen=True):
-    """The sending policy."""
+    """Settings for the sending policy."""
 
-    rules: tuple[str, ...] = ()  #: ``deny new from level=commune to level=central``, first fit wins
+    rules: tuple[str, ...] = ()  #: ``deny new from level=commune to level=central``; first match
 
 
 class AccessSettings(Section, frozen=True):
-    """Credentials of systems."""
+    """Settings for the API credentials of systems."""
 
     key: str = "access.key"  #: path of the 32-byte key that shared secrets are encrypted with
-    token_days: int = 365  #: a token counts for so long where nothing else is said
-    overlap_days: int = 14  #: with ``--rotate`` the credentials before count for so long
+    token_days: int = 365  #: default validity period of a token
+    overlap_days: int = 14  #: how long the previous credentials stay valid after ``--rotate``

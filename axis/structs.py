@@ -33,7 +33,7 @@ def ready(kind: type[T]) -> type[T]: ...
 @overload
 def ready(kind: Any) -> Any: ...
 def ready(kind: Any) -> Any:
-    """Return a type after msgspec has analysed it and all types that it contains."""
+    """Have msgspec analyse a type and its nested types under a lock, and return the type."""
     if kind not in _READY:
         with _LOCK:
             msgspec.json.Decoder(kind)
@@ -42,13 +42,13 @@ def ready(kind: Any) -> Any:
 
 
 def described(kind: Any) -> inspect.Type:
-    """Return msgspec's description of a type; looking at it is no more safe for threads."""
+    """Return msgspec's description of a type, under a lock because this is not thread-safe."""
     with _LOCK:
         return inspect.type_info(ready(kind))
 
 
 def describe_json_error(error: Exception) -> str:
-    """Return why JSON could not be decoded, without the type names of the parser."""
+    """Describe a JSON decoding error without the parser's internal type names."""
     if isinstance(error, UnicodeError):
         return "the text is not UTF-8"
     if isinstance(error, RecursionError):

@@ -1,4 +1,4 @@
-"""Send spans for packages: what was done with one, from when to when, by which process."""
+"""Export OpenTelemetry spans for the processing steps of each package."""
 
 from __future__ import annotations
 
@@ -20,7 +20,9 @@ _next = threading.local()
 
 
 def begin_tracing(endpoint: str, process: str) -> None:
-    """Start sending spans to an OTLP endpoint over HTTP; spans that it does not accept are dropped.
+    """Start exporting spans to an OTLP endpoint over HTTP.
+
+    Spans that the endpoint does not accept are dropped.
 
     Raises:
         AxisError: ``telemetry.absent``: the library is not installed.
@@ -36,7 +38,7 @@ def begin_tracing(endpoint: str, process: str) -> None:
         raise AxisError("telemetry.absent") from error
 
     class Ids(RandomIdGenerator):
-        """Generates ids; a root span gets those derived from its package."""
+        """An id generator that derives the ids of a root span from its package."""
 
         def generate_trace_id(self) -> int:
             return getattr(_next, "trace", None) or super().generate_trace_id()
@@ -53,7 +55,7 @@ def begin_tracing(endpoint: str, process: str) -> None:
 
 
 def is_tracing() -> bool:
-    """Return whether spans are sent; check it before gathering expensive facts."""
+    """Return whether tracing is enabled, so that callers can skip expensive attributes."""
     return _tracer is not None
 
 
@@ -65,10 +67,10 @@ def span(
     ended: datetime,
     **facts: str | int | None,
 ) -> None:
-    """Record a span of a package; does nothing while tracing is off.
+    """Record a tracing span for a package if tracing is enabled.
 
     Args:
-        name: what was done; :data:`ROOT` for the root span, one for each package.
+        name: the operation, or :data:`ROOT` for the package's single root span.
         package_id: the trace id.
         began: start, timezone-aware.
         ended: end, timezone-aware.
@@ -85,26 +87,26 @@ def span(
     )
 
     root = int.from_bytes(hashlib.sha256(package_id.bytes).digest()[:8]) or 1
-    above = Context()
+    context = Context()
     if name == ROOT:
         _next.trace, _next.span = package_id.int, root
     else:
         sampled = TraceFlags(TraceFlags.SAMPLED)
         parent = SpanContext(package_id.int, root, is_remote=True, trace_flags=sampled)
-        above = set_span_in_context(NonRecordingSpan(parent), above)
+        context = set_span_in_context(NonRecordingSpan(parent), context)
     try:
-        made = _tracer.start_span(name, context=above, start_time=_nanoseconds(began))
+        new_span = _tracer.start_span(name, context=context, start_time=_nanoseconds(began))
     finally:
         _next.trace = _next.span = None
-    made.set_attribute("axis.package", str(package_id))
+    new_span.set_attribute("axis.package", str(package_id))
     for fact, value in facts.items():
         if value is not None:
-            made.set_attribute(f"axis.{fact}", value)
-    made.end(_nanoseconds(max(began, ended)))
+            new_span.set_attribute(f"axis.{fact}", value)
+    new_span.end(_nanoseconds(max(began, ended)))
 
 
 def end_tracing() -> None:
-    """Send the remaining spans and stop tracing; happens automatically when a process exits."""
+    """Flush the remaining spans and stop tracing, which also happens at process exit."""
     global _tracer, _provider  # noqa: PLW0603
     if _provider is not None:
         _provider.shutdown()

@@ -1,1 +1,1 @@
-"""Read what people save, and write what their programs open: text, lists, forms and settings."""
+"""Read and write user-facing file formats: text, tables, forms and settings."""

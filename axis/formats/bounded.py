@@ -1,4 +1,4 @@
-"""Read files that people name, without loading one that is too large to be what is expected."""
+"""Read user-supplied files with a size limit."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from axis.errors import AxisError
 
 #: The default limit, which is ample for keys, certificates, receipts and checkpoints.
 SMALL_FILE_BYTES: Final = 16 * 1024 * 1024
-#: The limit of a package where the settings of the receiving axis are unknown.
+#: The size limit of a package if the settings of the receiving axis are unknown.
 LARGEST_PACKAGE_BYTES: Final = 256 * 1024 * 1024
 _PIECE_BYTES: Final = 1024 * 1024
 
@@ -23,25 +23,28 @@ def read_file(path: Path, limit: int = SMALL_FILE_BYTES, *, code: str = "file.to
     the limit.
 
     Raises:
-        AxisError: ``code``: it is too large; the facts are ``file``, ``expected`` and ``got``.
-        OSError: it cannot be read.
+        AxisError: ``code``: the file is too large. The facts are ``file``, ``expected`` and
+            ``got``.
+        OSError: the file cannot be read.
     """
     check_size(path, limit, code=code)
     content = io.BytesIO()
     with path.open("rb") as file:
-        while piece := file.read(min(_PIECE_BYTES, limit + 1 - content.tell())):
-            content.write(piece)
+        while chunk := file.read(min(_PIECE_BYTES, limit + 1 - content.tell())):
+            content.write(chunk)
     if content.tell() > limit:
         raise AxisError(code, file=str(path), expected=f"≤ {limit}", got=f"> {limit}")
     return content.getvalue()
 
 
 def check_size(path: Path, limit: int, *, code: str = "file.too-large") -> None:
-    """Refuse a file of more than ``limit`` bytes without opening it; a pipe always passes.
+    """Raise an error if a file exceeds ``limit`` bytes, without opening it.
+
+    A pipe always passes.
 
     Raises:
-        AxisError: ``code``: it is too large.
-        OSError: it does not exist.
+        AxisError: ``code``: the file is too large.
+        OSError: the file does not exist.
     """
     size = path.stat().st_size
     if size > limit:
@@ -52,18 +55,18 @@ def read_package(path: Path, limit: int = LARGEST_PACKAGE_BYTES) -> bytes:
     """Return the content of a package file, like :func:`read_file`.
 
     Raises:
-        AxisError: ``envelope.too-large``: it is too large.
-        OSError: it cannot be read.
+        AxisError: ``envelope.too-large``: the file is too large.
+        OSError: the file cannot be read.
     """
     return read_file(path, limit, code="envelope.too-large")
 
 
 def read_files(paths: Sequence[Path], limit: int) -> list[bytes]:
-    """Return the contents of the files of one package, which share the limit.
+    """Return the contents of the files of a package, limiting their total size.
 
     Raises:
-        AxisError: ``envelope.too-large``: together they are too large.
-        OSError: one cannot be read.
+        AxisError: ``envelope.too-large``: the total size exceeds the limit.
+        OSError: a file cannot be read.
     """
     size = sum(path.stat().st_size for path in paths)
     if size > limit:

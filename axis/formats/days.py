@@ -1,4 +1,4 @@
-"""Read days as people and Excel write them, such as ``01/07/2025``, ``1-Jul-25`` or ``45839``."""
+"""Parse dates as users and Excel write them, such as ``01/07/2025``, ``1-Jul-25`` or ``45839``."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Final
 
 _YEAR_FIRST: Final = re.compile(r"(\d{4})[-/.](\d{1,2})[-/.](\d{1,2})")
 _YEAR_LAST: Final = re.compile(r"(\d{1,2})[-/.](\d{1,2})[-/.](\d{4}|\d{2})")
-#: What stands around the numbers in ``ngày 1 tháng 7 năm 2025`` and ``1-Thg7-2025``.
+#: The words around the numbers in ``ngày 1 tháng 7 năm 2025`` and ``1-Thg7-2025``.
 _WORDS: Final = re.compile(r"[\s/.\-]*(?:ngày|tháng|thg|năm)[\s/.\-]*", re.IGNORECASE)
 #: Months as Windows writes them in Vietnamese, ``01 Tháng Bảy 2025``; longer names first.
 _MONTHS_VI: Final = (
@@ -18,7 +18,7 @@ _MONTHS_VI: Final = (
 )
 _NUMBERS_VI: Final = dict(zip(_MONTHS_VI, (12, 11, *range(1, 10), 10, 1, 12), strict=True))
 _MONTH_VI: Final = re.compile(rf"(tháng\s+)({'|'.join(_MONTHS_VI)})(?=\s)", re.IGNORECASE)
-#: The day of the week, which says nothing more.
+#: The day of the week, which is redundant.
 _WEEKDAY: Final = re.compile(r"(?:thứ \w+|chủ nhật|[a-z]+day),?\s+", re.IGNORECASE)
 _MONTHS: Final = (
     *("jan", "feb", "mar", "apr", "may", "jun"),
@@ -31,7 +31,7 @@ _MONTH_NAMED: Final = re.compile(
 _MONTH_BEFORE: Final = re.compile(rf"{_MONTH}\.?\s+(\d{{1,2}}),?\s+(\d{{4}})", re.IGNORECASE)
 _MIDNIGHT: Final = re.compile(r"[ T](?:0?0:00(?::00(?:\.0+)?)?|12:00(?::00)? ?(?:AM|SA))$")
 _COMPACT: Final = re.compile(r"((?:19|20)\d\d)(\d\d)(\d\d)")
-#: An hour before or behind its day, as people type it and as the axis shows it.
+#: A time of day before or after the date, as users type it and as the axis displays it.
 _TIME: Final = r"(\d{1,2})\s?[:hg]\s?(\d\d)?(?::(\d\d))?"
 _HOUR_LAST: Final = re.compile(rf"(.+?)(?:[\s,]+|(?<=\d)T){_TIME}", re.IGNORECASE)
 _HOUR_FIRST: Final = re.compile(rf"{_TIME}[\s,]+(.+)", re.IGNORECASE)
@@ -41,12 +41,13 @@ _EXCEL: Final = date(1899, 12, 30)
 
 
 def read_day(text: str, *, month_first: bool = False) -> str:
-    """Return a day as ``2025-07-01``; other text is returned as it is.
+    """Normalise a date to the form ``2025-07-01``, returning other text unchanged.
 
-    Two numbers before the year are day and month, as in Vietnam, or else month and day.
+    Two numbers before the year are read as day and month, as in Vietnam, unless ``month_first`` is
+    set.
 
     Raises:
-        ValueError: there is no such day.
+        ValueError: the date does not exist.
     """
     plain = _numbered(text)
     if match := _YEAR_FIRST.fullmatch(plain):
@@ -70,12 +71,12 @@ def read_day(text: str, *, month_first: bool = False) -> str:
 
 
 def read_instant(text: str) -> str:
-    """Return a day, or a day with an hour of Vietnam's time, as ISO 8601: ``14h30 1/7/2025``.
+    """Convert a date with an optional Vietnam time, such as ``14h30 1/7/2025``, to ISO 8601.
 
-    Other text, such as an instant with an offset, is returned as it is.
+    Other text, such as a timestamp with an offset, is returned unchanged.
 
     Raises:
-        ValueError: there is no such day or hour.
+        ValueError: the date or time does not exist.
     """
     plain = _IN_VIETNAM.sub("", unicodedata.normalize("NFC", text.strip()))
     if match := _HOUR_LAST.fullmatch(plain):
@@ -90,12 +91,12 @@ def read_instant(text: str) -> str:
 
 
 def is_whole_day(text: str) -> bool:
-    """Return whether a valid day or instant names a day only, without an hour."""
+    """Return whether a valid date or timestamp is a date without a time of day."""
     return _YEAR_FIRST.fullmatch(read_instant(text)) is not None
 
 
 def add_clamped(at: datetime, duration: timedelta) -> datetime:
-    """Return a later time, but none that cannot be converted to every time zone.
+    """Add a duration to a time, clamped to the range that is valid in every time zone.
 
     Programs write ``9999-12-31`` and ``0001-01-01`` for ranges without an end or a start.
     """
@@ -104,7 +105,7 @@ def add_clamped(at: datetime, duration: timedelta) -> datetime:
 
 
 def _numbered(text: str) -> str:
-    """Return a day without its words and without the hour of midnight."""
+    """Reduce a date to its numbers by removing Vietnamese words, the weekday and midnight."""
     plain = _WEEKDAY.sub("", _MIDNIGHT.sub("", unicodedata.normalize("NFC", text.strip())), 1)
     plain = _MONTH_VI.sub(lambda found: found[1] + str(_NUMBERS_VI[found[2].lower()]), plain)
     plain, count = _WORDS.subn("/", plain)
@@ -112,18 +113,18 @@ def _numbered(text: str) -> str:
 
 
 def _full_year(year: str) -> int:
-    """Return a year of two digits as Excel reads it: up to 29 it is of this century."""
+    """Expand a two-digit year as Excel does, mapping 00 to 29 to this century."""
     return int(year) + (0 if len(year) == 4 else 2000 if int(year) < 30 else 1900)
 
 
 def has_month_first(text: str) -> bool:
-    """Return whether a day can only be one with the month before the day: ``07/15/2025``."""
+    """Return whether a date is valid only in month-first order, such as ``07/15/2025``."""
     match = _YEAR_LAST.fullmatch(_MIDNIGHT.sub("", text.strip()))
     return match is not None and int(match[1]) <= 12 < int(match[2]) <= 31
 
 
 def is_ambiguous(text: str) -> bool:
-    """Return whether a day would be another one with day and month exchanged."""
+    """Return whether swapping the day and month gives a different valid date."""
     if match := _YEAR_LAST.fullmatch(_MIDNIGHT.sub("", text.strip())):
         first, second = int(match[1]), int(match[2])
         return first != second and max(first, second) <= 12

@@ -1,4 +1,4 @@
-"""Decode text files as Windows, Macs and spreadsheets save them."""
+"""Detect the encoding of text files saved by Windows, macOS and spreadsheet programs."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from axis.formats.bounded import read_file
 from axis.formats.old_fonts import CONVERSIONS, has_foreign_letters, is_unicode
 from axis.formats.syllables import share_of_syllables
 
-#: Longer marks first: UTF-32 begins like UTF-16.
+#: Longer byte order marks come first, because the UTF-32 mark begins like the UTF-16 mark.
 _MARKS: Final = (
     (codecs.BOM_UTF8, "UTF-8"),
     (codecs.BOM_UTF32_LE, "UTF-32"),
@@ -22,12 +22,12 @@ _MARKS: Final = (
     (codecs.BOM_UTF16_LE, "UTF-16"),
     (codecs.BOM_UTF16_BE, "UTF-16"),
 )
-#: Text is judged by this much of it.
+#: The number of characters used to detect the encoding.
 _SAMPLE: Final = 200_000
 
 
 class UndecodableError(ValueError):
-    """The encoding cannot be told; ``offset`` is the first byte that is not UTF-8."""
+    """The encoding cannot be detected; ``offset`` is the first byte that is not UTF-8."""
 
     def __init__(self, offset: int) -> None:
         super().__init__("not saved as UTF-8")
@@ -36,19 +36,20 @@ class UndecodableError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Decoded:
-    """Text, and the encoding that it was in."""
+    """Decoded text and the name of its original encoding."""
 
     text: str
     encoding: str
 
 
 def decode(data: bytes) -> Decoded:
-    """Return the text of a file: UTF-8 or UTF-16 with or without a mark, or a Windows code page.
+    """Decode a file in UTF-8, UTF-16 (with or without a BOM) or a Windows code page.
 
-    Text for an old font is returned in its Western letters; ``axis.formats.old_fonts`` converts it.
+    Text in a legacy font encoding is returned as Western letters, which ``axis.formats.old_fonts``
+    converts.
 
     Raises:
-        UndecodableError: more than one encoding would make sense, or none.
+        UndecodableError: no encoding is plausible, or several are.
     """
     for mark, encoding in _MARKS:
         if data.startswith(mark):
@@ -62,23 +63,23 @@ def decode(data: bytes) -> Decoded:
 
 
 def read_text(path: Path) -> str:
-    """Return a short text, such as a token or a PIN, however it was saved, without spaces around.
+    """Read a short text file, such as a token or PIN, in any encoding and strip whitespace.
 
     Raises:
-        OSError: it cannot be read.
-        ValueError: it is no text.
+        OSError: the file cannot be read.
+        ValueError: the file does not contain text.
     """
     return decode(read_file(path)).text.strip()
 
 
 def read_secret(path: Path) -> bytes:
-    """Return a secret or password exactly as it was typed into a file, without its last line end.
+    """Read a secret or password from a file, removing only a BOM and trailing line breaks.
 
     Raises:
-        OSError: it cannot be read.
+        OSError: the file cannot be read.
     """
     data = read_file(path)
-    if data.startswith(tuple(mark for mark, _ in _MARKS)):  # Notepad puts one before the text
+    if data.startswith(tuple(mark for mark, _ in _MARKS)):  # Notepad writes a byte order mark
         with suppress(UndecodableError):
             data = decode(data).text.removeprefix("\ufeff").encode()
     return data.rstrip(b"\r\n")
@@ -102,20 +103,20 @@ def _utf16_without_mark(data: bytes) -> str | None:
 
 
 def _from_code_page(data: bytes, offset: int) -> Decoded:
-    """Choose between the Vietnamese and the Western code page by the words that they give."""
+    """Decode with the Vietnamese or Western code page, whichever gives more valid words."""
     if is_unicode(data.decode("utf-8", "replace")):
-        raise UndecodableError(offset)  # UTF-8 with a damaged place
-    readings: dict[str, str] = {}
+        raise UndecodableError(offset)  # UTF-8 with a damaged byte sequence
+    candidates: dict[str, str] = {}
     for encoding in ("cp1258", "cp1252"):
         try:
             text = data.decode(encoding)
         except UnicodeDecodeError:
             text = data.decode("latin-1")
-        readings[encoding] = unicodedata.normalize("NFC", text)
-    western = readings["cp1252"]
-    if western == readings["cp1258"]:
+        candidates[encoding] = unicodedata.normalize("NFC", text)
+    western = candidates["cp1252"]
+    if western == candidates["cp1258"]:
         return Decoded(western, "Windows-1252")
-    scores = {"Windows-1258": _share(readings["cp1258"])}
+    scores = {"Windows-1258": _share(candidates["cp1258"])}
     scores["Windows-1252"] = _share(western)
     if has_foreign_letters(western):
         for name in ("TCVN3", "VNI"):
@@ -124,7 +125,7 @@ def _from_code_page(data: bytes, offset: int) -> Decoded:
     best, second = ranked[0], ranked[1]
     if scores[best] < 0.6 or scores[best] == scores[second]:
         raise UndecodableError(offset)
-    return Decoded(readings["cp1258" if best == "Windows-1258" else "cp1252"], best)
+    return Decoded(candidates["cp1258" if best == "Windows-1258" else "cp1252"], best)
 
 
 def _share(text: str) -> float:
@@ -132,5 +133,5 @@ def _share(text: str) -> float:
 
 
 def line_of(data: bytes, offset: int) -> int:
-    """Return the number of the line in which a byte stands."""
+    """Return the number of the line that contains a byte offset."""
     return len(re.findall(rb"\r\n|\r|\n", data[:offset])) + 1

@@ -1,11 +1,11 @@
-"""Name the kind of a file that people hand over in the place of another one."""
+"""Detect the type of a file that a user supplied by mistake."""
 
 from __future__ import annotations
 
 import re
 from typing import Final
 
-#: How files begin, and what they are.
+#: The magic bytes and the name of each file type.
 _KINDS: Final = (
     (b"%PDF", "PDF"),
     (b"{\\rtf", "RTF"),
@@ -15,7 +15,7 @@ _KINDS: Final = (
     (b"Rar!", "RAR"),
     (b"7z\xbc\xaf", "7-Zip"),
 )
-#: Some programs save such text under the name of a workbook.
+#: Some programs save HTML or XML with the file extension of a workbook.
 _MARKUP: Final = re.compile(
     rb"\s*(?:<\?[^>]*>\s*)*<(?:!doctype html|html|head|meta|table|(?:\w+:)?workbook)\b",
     re.IGNORECASE,
@@ -23,8 +23,8 @@ _MARKUP: Final = re.compile(
 
 
 def kind_of(data: bytes) -> str | None:
-    """Return what a file is that is no text of a person; None: this does not tell."""
-    for begin, kind in _KINDS:
-        if data.startswith(begin):
+    """Return the name of a file's binary or markup format, or None if it is not recognised."""
+    for magic, kind in _KINDS:
+        if data.startswith(magic):
             return kind
     return "HTML / XML" if _MARKUP.match(data.removeprefix(b"\xef\xbb\xbf")) else None

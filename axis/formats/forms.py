@@ -1,8 +1,9 @@
-"""Read forms and settings (TOML or JSON) as people save them.
+"""Read hand-edited forms and settings files in TOML or JSON.
 
-What is unambiguous is understood: any Unicode encoding and Windows-1258, typographic or missing
-quotes, a number for a text, one value for a list. A file without such faults is read strictly as
-TOML or JSON. Everything else is refused with the line, in words that need no knowledge of TOML.
+Unambiguous deviations are tolerated: any Unicode encoding and Windows-1258, typographic or missing
+quotes, a number in place of a string, and a single value in place of a list. A file without such
+mistakes is read strictly as TOML or JSON. Any other file is refused with a line number and a
+message that requires no knowledge of TOML.
 """
 
 from __future__ import annotations
@@ -24,12 +25,12 @@ from axis.structs import ready
 
 T = TypeVar("T")
 
-MOST_BYTES: Final = 1024 * 1024  #: the largest form or settings file
-#: A path of Windows in quotes, whose backslashes TOML and JSON would take for other signs.
+MOST_BYTES: Final = 1024 * 1024  #: the maximum size of a form or settings file
+#: A quoted Windows path, whose backslashes TOML and JSON would treat as escapes.
 _WINDOWS_PATH: Final = re.compile(r'([=:\[{,]\s*)"((?:[A-Za-z]:|\\\\[\w.\-]+)\\(?!\\)[^"\n]*)"')
-#: How files of Word and Excel begin.
+#: The magic bytes of Word and Excel files.
 _OFFICE: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
-#: Two e-mail addresses in one text.
+#: Two e-mail addresses in one string.
 _ADDRESSES: Final = re.compile(r'@[^"\s,;]+[,;]\s*[^"\s,;]+@')
 
 
@@ -44,20 +45,20 @@ def read_form(
     prefix: str = "",
     tidy: bool = False,
 ) -> T:
-    """Return a form or a settings file as a struct.
+    """Parse a form or settings file into a struct.
 
     Args:
         kind: the struct; its field names are the keys.
         data: the content of the file.
         code: the error code of a refusal; the fact ``problem`` is the code of the exact reason.
         source: the name of the file, for error messages.
-        defaults: values for keys that the file does not set; in sections, for each key.
+        defaults: values for keys that the file does not set; sections are merged key by key.
         overrides: values that take precedence over the file.
-        prefix: how the names of the environment variables begin from which they come.
-        tidy: also replace what nobody sees in texts: no-break spaces, letters in two parts.
+        prefix: the prefix of the environment variables that supplied the overrides.
+        tidy: also normalise invisible differences, such as no-break spaces and decomposed letters.
 
     Raises:
-        AxisError: ``code``: the file is not understood, or a key or value is wrong.
+        AxisError: ``code``: the file cannot be parsed, or a key or value is invalid.
     """
     refuse = _Refusals(code, source)
     text = data if isinstance(data, str) else _decode(data, refuse)
@@ -69,11 +70,11 @@ def read_form(
     def merged(values: Mapping[str, Any]) -> dict[str, Any]:
         return _merge(_merge(defaults or {}, values), overrides or {})
 
-    # 1. As it is written: most files need no more, and most commands read one.
+    # 1. Parse strictly. This is enough for most files, and most commands read a file.
     if text.isascii() and is_plain:
         with suppress(ValueError, RecursionError):
             return msgspec.convert(merged(_parse(text)), ready(kind), strict=False)
-    # 2. As it is meant.
+    # 2. Parse leniently, repairing typing mistakes.
     from axis.formats import mistakes
 
     if tidy:
@@ -100,17 +101,17 @@ def as_saved(path: Path) -> Path:
 
 
 def read_bytes(path: Path) -> bytes:
-    """Return the content of a form or settings file, of a larger one only enough to refuse it.
+    """Read a form or settings file, stopping one byte beyond the size limit.
 
     Raises:
-        OSError: it cannot be read.
+        OSError: the file cannot be read.
     """
     with path.open("rb") as file:
         return file.read(MOST_BYTES + 1)
 
 
 class _Refusals:
-    """Makes the errors of one file."""
+    """A factory for the errors of one form or settings file."""
 
     def __init__(self, code: str, source: str) -> None:
         self._code = code
@@ -138,7 +139,7 @@ def _decode(data: bytes, refuse: _Refusals) -> str:
         text = decode(data).text
     except UndecodableError as error:
         raise refuse("form.encoding") from error
-    if re.search("[\x80-\x9f]", text):  # of a code page that was not recognised
+    if re.search("[\x80-\x9f]", text):  # control characters from an unrecognised code page
         raise refuse("form.encoding")
     return text
 
@@ -146,7 +147,7 @@ def _decode(data: bytes, refuse: _Refusals) -> str:
 def _parse(text: str) -> dict[str, Any]:
     """Parse JSON if the text begins with a brace, else TOML.
 
-    Numbers with a point stay text, so that 1.10 does not become 1.1.
+    Decimal numbers are kept as strings, so that 1.10 does not become 1.1.
     """
     if text.lstrip().startswith("{"):
         values: dict[str, Any] = json.loads(text, parse_float=str)
@@ -154,10 +155,10 @@ def _parse(text: str) -> dict[str, Any]:
     return tomllib.loads(text, parse_float=str)
 
 
-def _merge(below: Mapping[str, Any], above: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the values of both; those above take precedence, in sections for each key."""
-    merged = dict(below)
-    for key, value in above.items():
+def _merge(base: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:
+    """Merge two mappings, and their sections key by key, giving precedence to the second."""
+    merged = dict(base)
+    for key, value in overrides.items():
         section = merged.get(key)
         if isinstance(section, Mapping) and isinstance(value, Mapping):
             merged[key] = {**section, **value}

@@ -1,4 +1,4 @@
-"""Put right the letters of a file that was typed in an old font or misread by a program."""
+"""Repair table text that uses a legacy font encoding or was decoded incorrectly."""
 
 from __future__ import annotations
 
@@ -10,21 +10,21 @@ from axis.formats.old_fonts import CONVERSIONS, find_conversion, has_foreign_let
 from axis.formats.problems import Line, Problems
 from axis.formats.syllables import share_of_syllables
 
-#: A file without these has no cell that lost its letters or its value.
+#: A file without these markers has no cell that lost characters or its value.
 _SIGNS: Final = ("?", "\ufffd", "#", "E+")
 #: Question marks in place of letters.
 _LOST: Final = re.compile(r"\w\?|\?\w|\ufffd")
-#: What a spreadsheet writes for a mistake, a column that is too narrow, and a long number.
+#: The text that a spreadsheet writes for an error, a too narrow column or a long number.
 _NO_VALUE: Final = re.compile(
     r"##+|#(?:N/A|REF!|VALUE!|NAME\?|DIV/0!|NULL!|NUM!)|\d(?:[.,]\d+)?E\+\d+"
 )
 
 
 class Letters:
-    """How the letters of one file are to be read, judged by all of its text.
+    """A converter that detects a file's legacy encoding and converts its cells to Unicode.
 
     Raises:
-        AxisError: ``table.misread-letters``: no conversion makes sense of them.
+        AxisError: ``table.misread-letters``: no conversion produces valid text.
     """
 
     def __init__(self, text: str) -> None:
@@ -40,7 +40,7 @@ class Letters:
             self._is_mixed = is_unicode(text)
 
     def convert(self, cell: str) -> str:
-        """Return a cell in Unicode; in a mixed file only those cells change that need it."""
+        """Convert a cell to Unicode, leaving the valid cells of a mixed file unchanged."""
         if self.conversion is None or cell.isascii():
             return cell
         if self._is_mixed and not has_foreign_letters(cell) and share_of_syllables(cell) == 1:
@@ -56,7 +56,7 @@ class Letters:
     def check(self, line: Line, problems: Problems) -> None:
         """Add a problem for each cell that lost letters or its value before the file was saved.
 
-        Only a file that ``is_suspect`` has such cells.
+        Such cells can occur only if ``is_suspect`` is true.
         """
         for column, text in line.cells.items():
             if _NO_VALUE.fullmatch(text):
@@ -65,7 +65,7 @@ class Letters:
                 problems.at(line, column, "table.lost-letters", got=text)
 
     def remarks(self) -> list[Refusal]:
-        """Return the remark that letters were converted, if any were."""
+        """Return a warning if any text was converted."""
         if self._example is None or self.conversion is None:
             return []
         got, now = self._example

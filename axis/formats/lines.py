@@ -1,4 +1,4 @@
-"""Read the lines of a list below the row that names its columns."""
+"""Read the data rows below the header of a table."""
 
 from __future__ import annotations
 
@@ -13,68 +13,68 @@ from axis.formats.sources import Source
 from axis.formats.spelling import tidy
 from axis.formats.writing import read_cell
 
-#: Printed lists number their columns in the row below the names.
+#: Printed tables number their columns in the row below the header.
 _NUMBERED: Final = re.compile(r"\(?\d{1,2}\)?")
-#: How a row begins that sums up the list, also where all that a line needs is one value.
+#: The start of a totals row, which is recognised even if a row requires only one value.
 _SUM: Final = re.compile(r"(?:tổng (?:cộng|số)|cộng|ghi chú|total)\b", re.IGNORECASE)
-#: How people keep the zeros of a code in CSV.
+#: The formula that users write to preserve the leading zeros of a code in CSV.
 _AS_TEXT: Final = re.compile(r'="(.*)"', re.DOTALL)
 
 
 @dataclass(frozen=True, slots=True)
 class Header:
-    """The row that names the columns."""
+    """The header row of a table."""
 
     number: int
     cells: Sequence[str]
     places: Mapping[str, int]
     is_complete: bool
-    same: str = ""  #: two names that mean one column
+    same: str = ""  #: two header names that refer to the same column
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Needed:
-    """What a line needs."""
+    """The columns and values that a table must contain."""
 
-    required: Sequence[str]  #: columns that must be there
+    required: Sequence[str]  #: columns that must be present
     filled: Sequence[str]  #: columns that may not be empty
-    one_of: Sequence[str]  #: columns of which one must be filled
+    one_of: Sequence[str]  #: columns of which at least one must be filled
 
 
 @dataclass(frozen=True, slots=True)
 class _Incomplete:
-    """A line without a value that it needs; it may be a heading or a note."""
+    """A row that lacks a required value and may be a heading or a note."""
 
     line: Line
     missing: Sequence[str]
-    has_number: bool  #: it is counted like the lines of the list
-    is_sum: bool  #: it sums up the list or remarks on it
+    has_number: bool  #: the row has a serial number, like the data rows
+    is_sum: bool  #: the row is a total or a remark on the table
 
 
 def read_lines(
     source: Source, header: Header, problems: Problems, *, needed: Needed, sheet: str = ""
 ) -> tuple[list[Line], list[Refusal]]:
-    """Return the lines, and a remark for each heading or note that was left out.
+    """Return the data rows of a table, and a warning for each skipped heading or note.
 
     Args:
         source: the rows.
-        header: the lines begin below it.
-        problems: gets every reason against a line.
-        needed: what a line needs.
-        sheet: for problems, where several sheets are read.
+        header: the header row, below which the data begins.
+        problems: collects the errors of all rows.
+        needed: the required columns and values.
+        sheet: the sheet name for error messages, if several sheets are read.
     """
     letters, places = source.letters, tuple(header.places.values())
     positions = {column: place + 1 for column, place in header.places.items()}
     names = [header.cells[place] for place in places]
     width = len(header.cells)
-    least = max((header.places[column] + 1 for column in needed.required), default=0)
+    min_width = max((header.places[column] + 1 for column in needed.required), default=0)
     one_of = [column for column in needed.one_of if column in positions]
     lines: list[Line] = []
     incomplete: list[_Incomplete] = []
 
     def clean(cell: str) -> str:
         text = cell if cell.isascii() else letters.convert(cell)
-        # Only text files have signs that keep a text from being a formula.
+        # Only text files escape cells to prevent their interpretation as formulas.
         if not source.sheet and ("'" in text or '="' in text):
             text = _as_meant(text)
         return " ".join(text.split()) if text.isascii() else tidy(text)
@@ -84,16 +84,16 @@ def read_lines(
         if number <= header.number:
             continue
         if len(cells) != width:
-            said = [cell for cell in cells if cell.strip()]
-            is_short = len(cells) < least and not source.sheet
-            is_split = is_short and said and not (len(said) == 1 and _is_prose(said[0]))
+            filled_cells = [cell for cell in cells if cell.strip()]
+            is_short = len(cells) < min_width and not source.sheet
+            is_split = is_short and filled_cells and not (len(filled_cells) == 1 and _is_prose(filled_cells[0]))
             if is_split or any(map(str.strip, cells[width:])):
                 place = Place(line=number, column=min(len(cells), width) + 1)
                 problems.add(wrong_columns(place, header.cells, ", ".join(cells)))
                 continue
             cells = [*row, *[""] * (width - len(row))]
         texts = [clean(cells[place]) for place in places]
-        # Printed lists repeat the names of the columns on each page.
+        # Printed tables repeat the header on each page.
         if not any(texts) or texts == names or (not lines and _is_numbering(texts)):
             continue
         line = Line(
@@ -138,15 +138,16 @@ def wrong_columns(place: Place, expected: Sequence[str], got: str) -> AxisError:
 def _find_notes(
     lines: Sequence[Line], incomplete: Sequence[_Incomplete], *, is_wide: bool
 ) -> dict[int, Refusal]:
-    """Return the lines that are no entries, by number, each with a remark.
+    """Return a warning for each row that is a heading or note, keyed by row number.
 
-    Such are headings between the lines (``II. Cấp xã``), and what stands below the list: sums,
-    remarks, who signs it. A list without any complete line has none: its cells are to be filled.
+    These are headings between the rows (``II. Cấp xã``) and text below the table, such as totals,
+    remarks and the signer's name. In a table without any complete row, no row counts as a note, so
+    its empty cells are reported.
     """
     if not incomplete or len(incomplete) == len(lines):
         return {}
-    open_lines = {each.line.number for each in incomplete}
-    last = max(at for at, line in enumerate(lines) if line.number not in open_lines)
+    incomplete_numbers = {each.line.number for each in incomplete}
+    last = max(at for at, line in enumerate(lines) if line.number not in incomplete_numbers)
     has_gap = last + 1 < len(lines) and lines[last + 1].number > lines[last].number + 1
     notes = {}
     for each in incomplete:
@@ -166,7 +167,7 @@ def _is_prose(text: str) -> bool:
 
 
 def _is_numbering(texts: Sequence[str]) -> bool:
-    """Return whether a row only counts the columns: 1, 2, 3 or (1), (2), (3)."""
+    """Return whether a row only numbers the columns, as in 1, 2, 3 or (1), (2), (3)."""
     if len(texts) < 2 or not all(map(_NUMBERED.fullmatch, texts)):
         return False
     numbers = sorted(int(text.strip("()")) for text in texts)
@@ -174,7 +175,7 @@ def _is_numbering(texts: Sequence[str]) -> bool:
 
 
 def _as_meant(text: str) -> str:
-    """Return a cell without the signs that keep a spreadsheet from changing it."""
+    """Remove the escaping that prevents a spreadsheet from reformatting a cell."""
     if "'" in text:
         return read_cell(text.strip())
     if text.startswith('="') and (match := _AS_TEXT.fullmatch(text.strip())):

@@ -1,6 +1,6 @@
-"""Understand typing mistakes in forms and settings, and name those that stay unclear.
+"""Repair typing mistakes in forms and settings, and report the ambiguous ones.
 
-Only a file that is no valid TOML or JSON, or does not fit its type, comes here.
+This module is used only for files that are not valid TOML or JSON or do not match their type.
 """
 
 from __future__ import annotations
@@ -24,24 +24,24 @@ from axis.formats.old_fonts import CONVERSIONS, find_conversion, has_foreign_let
 from axis.formats.spelling import comparable
 from axis.structs import described
 
-#: Letters that are parsed again, at most: more faulty lines are no typing errors.
+#: The maximum number of characters to parse again. More faulty lines are not typing mistakes.
 _PARSED_AGAIN: Final = 4_000_000
-_LONGEST_LINE: Final = 2_000  #: longer lines are not mended
+_LONGEST_LINE: Final = 2_000  #: longer lines are not repaired
 
 _DOUBLE, _SINGLE = '"“”„‟″«»', "'‘’‚‛′`"
-#: One quoted text, with whichever quotes a program made of the typed ones.
+#: A quoted string, with straight or typographic quotes.
 _QUOTED: Final = rf"(?:[{_DOUBLE}][^{_DOUBLE}]*[{_DOUBLE}]|[{_SINGLE}][^{_SINGLE}]*[{_SINGLE}])"
 _ONE: Final = re.compile(_QUOTED)
 _LIST: Final = re.compile(rf"(\[?)\s*({_QUOTED}(?:\s*[,;]\s*{_QUOTED})*)\s*[,;]?\s*(\]?)(\s*#.*)?")
-#: A text in quotes that contains quotes itself.
+#: A quoted string that itself contains quotes.
 _NESTED: Final = re.compile(
     rf"[{_DOUBLE}](.*?)[{_DOUBLE}](\s*#.*)?|[{_SINGLE}](.*?)[{_SINGLE}](\s*#.*)?"
 )
-#: A text that begins in a line and does not end there; and the end of one.
+#: The first and the last line of a string that spans several lines.
 _OPEN: Final = re.compile(rf"(\s*[\w.\-]+\s*[=:]\s*)[{_DOUBLE}]([^{_DOUBLE}]*)")
 _END: Final = re.compile(rf"([^{_DOUBLE}=]*)[{_DOUBLE}]\s*")
-_MOST_LINES: Final = 10  #: of a text that a program broke
-#: How old settings files begin a remark, and what frames a text that was copied from a page.
+_MOST_LINES: Final = 10  #: for a string that an editor wrapped
+#: Comment markers of older configuration formats, and the code fence of copied text.
 _REMARK: Final = re.compile(r"\s*(?:;|//|```)")
 _YES: Final = frozenset({"có", "yes", "đúng", "x", "on"})
 _NO: Final = frozenset({"không", "no", "sai", "off"})
@@ -50,25 +50,25 @@ _BARE_LIST: Final = re.compile(rf"\[([^\[\]{{}}#{_DOUBLE}{_SINGLE}]+)\]")
 _PAIR: Final = re.compile(
     rf"\s*([{_DOUBLE}{_SINGLE}]?)([\w.\-]+)[{_DOUBLE}{_SINGLE}]?\s*[=:]\s*(\S.*)"
 )
-#: Strings of JSON, which stay; comments and commas before a bracket, which JSON does not know.
+#: JSON strings, which are kept, and comments and trailing commas, which JSON does not allow.
 _BETWEEN: Final = re.compile(r'("(?:[^"\\\n]|\\.)*")|(?<!\S)//[^\n]*|,(?=\s*[}\]])')
 
-#: Of these several may stand in one text, because none has a comma or a space.
+#: Addresses contain no comma or space, so one string may safely list several.
 _ADDRESS: Final = re.compile(r"[^\s@]+@[^\s@]+|https?://\S+")
-#: From one day to another.
+#: A date range.
 _FROM_TO: Final = re.compile(r"(?:từ\s+)?(\S.*?)\s+(?:-|–|→|đến|to)\s+(\S.*)", re.IGNORECASE)
 _MOST_DAYS: Final = 60
-#: Spaces and marks that nobody sees, which come with text copied from a page or a chat.
+#: Invisible spaces and marks that come with text copied from a web page or a chat.
 _UNSEEN: Final = str.maketrans(
     {"\u00a0": " ", "\u202f": " "} | dict.fromkeys("\u00ad\u200b\u2060\ufeff")
 )
-#: Signs that no document can have; a word processor has them in place of a line end.
+#: Control characters that no document may contain. Word processors use them as line breaks.
 _CONTROLS: Final = re.compile("[\0-\x08\x0b\x0c\x0e-\x1f\x7f\u2028\u2029]")
 
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """What is wrong with a value: the code of the text about it, its facts, and its key."""
+    """An invalid form value, with its error code, message facts and key path."""
 
     code: str
     facts: dict[str, Fact]
@@ -76,7 +76,7 @@ class Problem:
 
 
 class Refuse(Protocol):
-    """Makes the error for a problem of one file."""
+    """A callable that creates the error for a problem in a form."""
 
     def __call__(self, problem: str, **facts: Fact) -> AxisError: ...
 
@@ -84,14 +84,14 @@ class Refuse(Protocol):
 def parse_mended(
     text: str, parse: Callable[[str], dict[str, Any]], refuse: Refuse
 ) -> dict[str, Any]:
-    """Mend the lines at which a parser of TOML or JSON stops, and return the values.
+    """Parse TOML or JSON, repairing each line at which the parser fails.
 
     Raises:
         AxisError: the meaning of a line is unclear.
     """
     is_json = text.lstrip().startswith("{")
     is_trimmed = False
-    mended: set[int] = set()
+    repaired: set[int] = set()
     while True:
         try:
             return parse(text)
@@ -109,20 +109,21 @@ def parse_mended(
             if re.search("overwrite|twice", str(error)):
                 raise refuse("form.repeated-key", line=number, key=_start(line)) from error
             new = _mend(line, is_json)
-            if new == line and not is_json and (whole := _close(lines, number)):
-                new = whole
-            is_too_much = len(mended) * len(text) > _PARSED_AGAIN
-            if new == line or number in mended or is_too_much:
+            if new == line and not is_json and (joined := _close(lines, number)):
+                new = joined
+            is_over_limit = len(repaired) * len(text) > _PARSED_AGAIN
+            if new == line or number in repaired or is_over_limit:
                 raise refuse("form.line", line=number, start=_start(line)) from error
-            mended.add(number)
+            repaired.add(number)
             lines[number - 1] = new
             text = "\n".join(lines)
 
 
 def _close(lines: list[str], number: int) -> str | None:
-    """Return a line with the end of its text, which a program put into the lines below.
+    """Return a line with its unterminated string joined to the continuation lines below.
 
-    These lines become empty. Where no text ends below, its last quotation mark is missing.
+    The continuation lines are blanked. If the string does not end below, the missing closing quote
+    is added.
     """
     begin = _OPEN.fullmatch(lines[number - 1])
     if begin is None or len(begin[0]) > _LONGEST_LINE:
@@ -139,13 +140,13 @@ def _close(lines: list[str], number: int) -> str | None:
 
 
 def _start(line: str) -> str:
-    """Return the key with which a line begins; the rest may be a secret."""
+    """Return only the key of a line, because the rest may be a secret."""
     found = re.match(r"\W*([\w.\-]{1,40})", line)
     return found[1] if found else "–"
 
 
 def _mend(line: str, is_json: bool) -> str:
-    """Return a line with its text in straight quotes; unchanged if its meaning is unclear."""
+    """Return a line with its value in straight quotes, or unchanged if it is ambiguous."""
     if len(line) > _LONGEST_LINE:
         return line
     line = line.translate(_UNSEEN).rstrip()
@@ -168,7 +169,7 @@ def _mend_value(value: str) -> str | None:
     if (found := _LIST.fullmatch(value)) and bool(found[1]) == bool(found[3]):
         texts = [_quote(text[1:-1]) for text in _ONE.findall(found[2])]
         return f"[{', '.join(texts)}]" if found[1] or len(texts) > 1 else texts[0]
-    if found := _LIST.fullmatch(value):  # a list that goes on in the next line, or ends in this
+    if found := _LIST.fullmatch(value):  # a list that spans several lines
         return _ONE.sub(lambda text: _quote(text[0][1:-1]), value)
     if found := _NESTED.fullmatch(value):
         return _quote(found[1] if found[1] is not None else found[3])
@@ -183,16 +184,16 @@ def _quote(text: str) -> str:
 
 
 def without_unseen(text: str) -> str:
-    """Return text with ordinary spaces and composed letters, and without unseen marks."""
+    """Normalise spaces, compose letters and remove invisible characters."""
     return unicodedata.normalize("NFC", _CONTROLS.sub(" ", text.translate(_UNSEEN)))
 
 
 def in_unicode(values: Any) -> Any:
-    """Return values with the texts in Unicode that were typed in an old font or misread."""
+    """Convert all strings that use a legacy font encoding or misread UTF-8 to Unicode."""
     texts = "\n".join(_texts(values))
     try:
         name = find_conversion(texts) if has_foreign_letters(texts) else None
-    except ValueError:  # of another language
+    except ValueError:  # text in another language
         name = None
     if name is None:
         return values
@@ -230,7 +231,7 @@ def _converted(value: Any, convert: Callable[[str], str]) -> Any:
 
 
 def shape(values: dict[str, Any], kind: type) -> Any:
-    """Return values in the form that their struct asks for, where their meaning is clear."""
+    """Coerce values to the field types of a struct where the conversion is unambiguous."""
     return _shape(values, described(kind))
 
 
@@ -244,7 +245,7 @@ def _shape(value: Any, kind: inspect.Type) -> Any:
             for written, item in value.items():
                 key = _key(written, fields.keys() - value.keys())
                 if item is None or (item == "" and _is_number(fields.get(key))):
-                    continue  # as if the key were not there
+                    continue  # treat the key as absent
                 shaped[key] = _shape(item, fields[key]) if key in fields else item
             return shaped
         case inspect.ListType() | inspect.VarTupleType():
@@ -277,7 +278,7 @@ def _shape(value: Any, kind: inspect.Type) -> Any:
 
 
 def _parts(item: Any, kind: inspect.Type) -> list[Any]:
-    """Return what stands in one text of a list: several addresses, or days and all between two."""
+    """Split a list item that contains several addresses, dates or date ranges."""
     if not isinstance(item, str):
         return [item]
     parts = [part.strip() for part in re.split("[,;\n]", item) if part.strip()]
@@ -287,7 +288,7 @@ def _parts(item: Any, kind: inspect.Type) -> list[Any]:
 
 
 def _days_of(text: str) -> list[str]:
-    """Return every day of ``14/02/2026 - 22/02/2026``; another text as it is."""
+    """Expand a date range such as ``14/02/2026 - 22/02/2026``, leaving other text unchanged."""
     found = _FROM_TO.fullmatch(text)
     if found is None:
         return [text]
@@ -302,21 +303,21 @@ def _days_of(text: str) -> list[str]:
 
 
 def _choice(value: str, kind: inspect.Type) -> Any:
-    """Return the word of a list of words that a text means, also ``Hoả tốc`` for ``hỏa tốc``."""
+    """Return the allowed value that matches a string, such as ``hỏa tốc`` for ``Hoả tốc``."""
     words = kind.values if isinstance(kind, inspect.LiteralType) else ()
-    meant = comparable(value)
-    return next((word for word in words if comparable(str(word)) == meant), None)
+    normalized = comparable(value)
+    return next((word for word in words if comparable(str(word)) == normalized), None)
 
 
 def _is_number(kind: inspect.Type | None) -> bool:
-    """Return whether a key has a number, or yes or no, which cannot be empty."""
+    """Return whether a type is numeric or boolean and therefore cannot be empty."""
     if isinstance(kind, inspect.UnionType):
         kind = _member("", kind)
     return isinstance(kind, inspect.IntType | inspect.FloatType | inspect.BoolType)
 
 
 def _member(value: object, union: inspect.UnionType) -> inspect.Type:
-    """Return the type of a union that a value is meant to have."""
+    """Return the member of a union type that best matches a value."""
     kinds = [kind for kind in union.types if not isinstance(kind, inspect.NoneType)]
     is_table = isinstance(value, dict)
     if isinstance(value, str) and (named := [kind for kind in kinds if _choice(value, kind)]):
@@ -326,14 +327,14 @@ def _member(value: object, union: inspect.UnionType) -> inspect.Type:
     )
 
 
-def _key(written: str, free: Set[str]) -> str:
-    """Return the key that is meant, which may differ in letter case and in ``-`` for ``_``."""
+def _key(written: str, unused_fields: Set[str]) -> str:
+    """Return the field name that matches a key, ignoring case and ``-`` in place of ``_``."""
     key = written.lower().replace("-", "_")
-    return key if key in free else written
+    return key if key in unused_fields else written
 
 
 def value_at(values: object, path: list[str]) -> object:
-    """Return the value at a path; None if there is none."""
+    """Return the nested value at a key path, or None if there is none."""
     for name in path:
         if isinstance(values, Mapping):
             values = values.get(name)
@@ -345,13 +346,13 @@ def value_at(values: object, path: list[str]) -> object:
 
 
 def find_problem(error: str, values: Mapping[str, Any], struct: type, text: str) -> Problem:
-    """Return what msgspec's error about values means, with the line of the text."""
-    said, _, place = error.partition(" - at `$")
+    """Convert a msgspec validation error to a form problem with a line number."""
+    message, _, place = error.partition(" - at `$")
     path = re.findall(r"\w[\w\-]*", place)
     kind: inspect.Type = described(struct)
     for name in path:
         kind = _inner(kind, name)
-    if found := re.match(r"Object (contains unknown|missing required) field `(.+?)`", said):
+    if found := re.match(r"Object (contains unknown|missing required) field `(.+?)`", message):
         key = found[2]
         if isinstance(kind, inspect.UnionType):
             kind = _member({}, kind)
@@ -373,7 +374,7 @@ def find_problem(error: str, values: Mapping[str, Any], struct: type, text: str)
 
 
 def _inner(kind: inspect.Type, name: str) -> inspect.Type:
-    """Return the type of what a container holds under a name."""
+    """Return the type of the named field or item of a container type."""
     if isinstance(kind, inspect.UnionType):
         kind = _member({}, kind)
     if isinstance(kind, inspect.StructType):
@@ -384,7 +385,7 @@ def _inner(kind: inspect.Type, name: str) -> inspect.Type:
 
 
 def _described(kind: inspect.Type) -> str:
-    """Return how a value of a type is written, without words."""
+    """Return a language-neutral example of the values that a type accepts."""
     match kind:
         case inspect.UnionType():
             return " | ".join(
@@ -393,11 +394,11 @@ def _described(kind: inspect.Type) -> str:
                 if not isinstance(member, inspect.NoneType)
             )
         case inspect.IntType() | inspect.FloatType():
-            least = 0 if kind.ge is None else kind.ge
+            minimum = 0 if kind.ge is None else kind.ge
             return (
-                f"{least}, {least + 1}, {least + 2} …"
+                f"{minimum}, {minimum + 1}, {minimum + 2} …"
                 if kind.le is None
-                else f"{least} … {kind.le}"
+                else f"{minimum} … {kind.le}"
             )
         case inspect.BoolType():
             return "true | false"
@@ -418,7 +419,7 @@ def _described(kind: inspect.Type) -> str:
 
 
 def _line_of(text: str, path: list[str]) -> int:
-    """Return the line in which the key at a path stands, as near as it can be found."""
+    """Return the approximate line number of the key at a path."""
     at = 0
     for name in path:
         if name.isdecimal():

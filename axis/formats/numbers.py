@@ -5,5 +5,5 @@ from __future__ import annotations
 import re
 from typing import Final
 
-#: In Vietnam this is a thousand, in TOML one.
+#: ``1.000`` means one thousand in Vietnam, but one in TOML.
 THOUSANDS: Final = re.compile(r"\b\d{1,3}\.\d{3}\b(?![.\w])")

@@ -1,7 +1,8 @@
-"""Convert text of the fonts before Unicode, .VnTime (TCVN3) and VNI-Times, and misread UTF-8.
+"""Convert legacy Vietnamese font encodings (TCVN3, VNI) and misread UTF-8 to Unicode.
 
-Such text is made of Western letters that only the font showed as Vietnamese ones: ``Céng hßa`` and
-``Coäng hoøa`` for ``Cộng hòa``. A program that takes UTF-8 for Western text writes ``Cá»™ng hÃ²a``.
+Text for the fonts .VnTime (TCVN3) and VNI-Times consists of Western letters that only the font
+displayed as Vietnamese: ``Céng hßa`` and ``Coäng hoøa`` for ``Cộng hòa``. A program that decodes
+UTF-8 as Western text writes ``Cá»™ng hÃ²a``.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from typing import Final
 
 from axis.formats.syllables import share_of_syllables
 
-#: From 0xA1 on; the capitals with tones are those of TCVN 5712 (VN2).
+#: Characters from 0xA1 upwards. The capitals with tones follow TCVN 5712 (VN2).
 _TCVN3: Final = dict(
     zip(
         range(0xA1, 0x100),
@@ -23,7 +24,7 @@ _TCVN3: Final = dict(
     )
 )
 
-#: VNI writes a mark as a letter of its own behind the vowel.
+#: VNI writes a diacritic as a separate letter after the vowel.
 _VNI_MARKS: Final = {
     "ù": "\u0301",
     "ø": "\u0300",
@@ -47,18 +48,18 @@ _VNI_LETTERS: Final = dict(zip("íìæóòôöîñ", "íìỉĩịơưỵđ", st
 _VNI_MARKED: Final = re.compile(f"([aeouyôö])([{''.join(_VNI_MARKS)}])", re.IGNORECASE)
 _VNI_LETTER: Final = re.compile(f"[{''.join(_VNI_LETTERS)}]", re.IGNORECASE)
 
-#: What Vietnamese text in Unicode hardly ever has, but these three do.
+#: Characters that are rare in Vietnamese Unicode text but common in the three encodings.
 _FOREIGN: Final = re.compile(
     "[\u0080-\u009f¡-¯±-¿ÄÅÆÇËÎÏÑÖ×ØÛÜÞßäåæçëîïñö÷øûüþÿŒœŠšŽžŸƒˆ˜™€‚„†‡‰‹›]"
 )
-#: What none of them has.
+#: Vietnamese letters that none of the three encodings produces.
 _UNICODE: Final = re.compile("[ăđơưĂĐƠƯ\u1ea0-\u1ef9]")
-#: Marks of VNI that are Vietnamese letters, but not behind this vowel.
+#: VNI diacritics that are also Vietnamese letters, but never follow these vowels.
 _VNI_PAIR: Final = re.compile("a[ùõâáàãêéèú]|e[ùõâáàã]|o[ùâêú]|u[ùõ]", re.IGNORECASE)
 
-#: Least part of the words that a conversion must turn into Vietnamese ones.
+#: The minimum fraction of words that a conversion must turn into valid Vietnamese.
 _ENOUGH: Final = 0.75
-#: A sign behind a letter, as no language writes it.
+#: A symbol after a letter, in a combination that no language uses.
 _BROKEN: Final = re.compile("[^\\W\\d_][\u0080-\u009f¡-©«-¯±-¶¸¹»-¿]")
 
 
@@ -74,10 +75,10 @@ def from_vni(text: str) -> str:
 
 
 def from_misread_utf8(text: str) -> str:
-    """Convert UTF-8 that a program took for Western or Vietnamese Windows text.
+    """Repair UTF-8 text that was wrongly decoded with a Windows code page.
 
     Raises:
-        ValueError: letters were lost, or it was never UTF-8.
+        ValueError: characters were lost, or the text was never UTF-8.
     """
     return _western(text).decode("utf-8")
 
@@ -90,30 +91,30 @@ CONVERSIONS: Final[Mapping[str, Callable[[str], str]]] = {
 
 
 def has_foreign_letters(text: str) -> bool:
-    """Return whether text has letters or signs that hint at an old font or misread UTF-8."""
+    """Return whether text has characters that suggest a legacy font or misread UTF-8."""
     if _FOREIGN.search(text):
         return True
     return not is_unicode(text) and _VNI_PAIR.search(text) is not None
 
 
 def is_unicode(text: str) -> bool:
-    """Return whether text has letters that only Unicode has."""
+    """Return whether text contains Vietnamese letters that indicate correct Unicode."""
     return _UNICODE.search(text) is not None
 
 
 def find_conversion(text: str) -> str | None:
-    """Return the key of the conversion that makes Vietnamese of a text; None: it is as it should.
+    """Return the name of the conversion that repairs a text, or None if it needs none.
 
     Raises:
-        ValueError: the letters are foreign, but no conversion makes sense of them.
+        ValueError: the text is garbled, but no conversion produces valid Vietnamese.
     """
     parts = [line for line in re.split(r"[\r\n\t]+", text) if has_foreign_letters(line)][:2000]
     if not parts:
         return None
-    now = share_of_syllables("\n".join(parts))
+    original_share = share_of_syllables("\n".join(parts))
     shares = {name: _share_after(name, parts) for name in CONVERSIONS}
     best = max(shares, key=lambda name: shares[name])
-    if shares[best] > now and shares[best] >= _ENOUGH:
+    if shares[best] > original_share and shares[best] >= _ENOUGH:
         return best
     broken = next((part for part in parts if _BROKEN.search(part)), None)
     if broken is None or is_unicode(text):
@@ -132,7 +133,7 @@ def _share_after(name: str, parts: list[str]) -> float:
 
 
 def _western(text: str) -> bytes:
-    """Return Windows-1252 bytes; the five that it does not define stand for themselves."""
+    """Encode text as Windows-1252, passing its five undefined bytes through unchanged."""
     return b"".join(
         char.encode("latin-1") if "\x80" <= char <= "\x9f" else char.encode("cp1252")
         for char in text

@@ -1,4 +1,7 @@
-"""Writes reports as PDF: A4, embedded Vietnamese fonts, page numbers. It is slow to import."""
+"""Write reports as A4 PDF files with embedded Vietnamese fonts and page numbers.
+
+This module is slow to import.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,7 @@ _NUMBER_MM: Final = 16.0
 
 
 class ReportPdf(FPDF):
-    """A document with a title, whose pages are numbered."""
+    """A PDF report with a title and numbered pages."""
 
     def __init__(
         self,
@@ -33,7 +36,10 @@ class ReportPdf(FPDF):
         orientation: Literal["portrait", "landscape"] = "portrait",
         margin_mm: float = 12,
     ) -> None:
-        """Begin the first page; the same title, text and time give the same bytes."""
+        """Start the first page of the report.
+
+        The same title, text and time always produce the same bytes.
+        """
         super().__init__(orientation=orientation, format="A4")
         self.set_creation_date(made_at)
         self.set_lang(lang)
@@ -59,21 +65,21 @@ class ReportPdf(FPDF):
         self.multi_cell(0, size_pt * 0.55, text, new_x="LMARGIN", new_y="NEXT")
 
     def bar(self, x: float, y: float, width: float, height: float, colour: Sequence[int]) -> None:
-        """Fill a rectangle; the colour is not kept for what follows, such as tables."""
+        """Draw a filled rectangle without changing the fill colour of later content."""
         with self.local_context(fill_color=tuple(colour)):
             self.rect(x, y, width, height, style="F")
 
     def bars(self, rows: Sequence[tuple[str, int]], size_pt: float) -> None:
         """Draw a labelled horizontal bar for each number."""
-        most = max((number for _, number in rows), default=0) or 1
+        largest = max((number for _, number in rows), default=0) or 1
         height = size_pt * 0.55
-        room = self.epw - _LABEL_MM - _NUMBER_MM
+        available_width = self.epw - _LABEL_MM - _NUMBER_MM
         self.set_font(FONT, size=size_pt)
         for label, number in rows:
             if self.will_page_break(height):
                 self.add_page()
             y = self.get_y()
             self.cell(_LABEL_MM, height, label)
-            self.bar(self.get_x(), y + 0.6, max(0.2, room * number / most), height - 1.2, BLUE)
-            self.set_x(self.get_x() + room * number / most)
+            self.bar(self.get_x(), y + 0.6, max(0.2, available_width * number / largest), height - 1.2, BLUE)
+            self.set_x(self.get_x() + available_width * number / largest)
             self.cell(_NUMBER_MM, height, str(number), new_x="LMARGIN", new_y="NEXT")

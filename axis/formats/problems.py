@@ -1,4 +1,4 @@
-"""The lines of a table, and every reason against it with its place."""
+"""Represent table rows and collect validation errors with their positions."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from axis.errors import AxisError, Place, Refusal
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Line:
-    """One line of a table: its cells by column name, tidied."""
+    """A table row with its normalised cells, keyed by column name."""
 
-    number: int  #: of the line in the file, or of the row in the sheet; 1 is the first
+    number: int  #: the line number in the file or row number in the sheet, starting at 1
     cells: dict[str, str]
     positions: Mapping[str, int]
-    sheet: str = ""  #: where the lines of several sheets are read
+    sheet: str = ""  #: set only if several sheets are read
 
     @property
     def where(self) -> str:
-        """Return how people find the line."""
+        """The row number for messages, prefixed with the sheet name if there is one."""
         return f"{self.sheet}:{self.number}" if self.sheet else str(self.number)
 
     def place(self, column: str) -> Place:
@@ -29,28 +29,28 @@ class Line:
 
 
 class Problems:
-    """Collects every reason against a file instead of stopping at the first."""
+    """A collector for all validation errors of a table file."""
 
     def __init__(self) -> None:
         self._found: list[Refusal] = []
 
     def add(self, error: AxisError) -> None:
-        """Add a problem."""
+        """Record a validation error."""
         self._found.append(error.refusal)
 
     def at(self, line: Line, column: str, problem: str, /, **facts: str | int) -> None:
-        """Add a problem of one cell."""
+        """Record a validation error for one cell."""
         if line.sheet:
             facts["file"] = line.sheet
         self.add(AxisError(problem, place=line.place(column), column=column, **facts))
 
     def adopt(self, others: Problems, *, file: str) -> None:
-        """Add the problems of another file, with its name."""
+        """Add the errors of another file, labelled with its name."""
         for problem in others.sorted():
             self._found.append(replace(problem, facts={**problem.facts, "file": file}))
 
     def sorted(self) -> tuple[Refusal, ...]:
-        """Return the problems in the order of the file."""
+        """Return the errors ordered by file, line and column."""
         return tuple(sorted(self._found, key=_by_place))
 
     def __len__(self) -> int:
@@ -58,7 +58,7 @@ class Problems:
 
 
 class TableRefusedError(AxisError):
-    """A list cannot be taken; ``problems`` says why, and nothing was changed."""
+    """A table was refused without any change being made; ``problems`` lists the reasons."""
 
     code = "table.refused"
 
@@ -66,7 +66,7 @@ class TableRefusedError(AxisError):
 
     @classmethod
     def of(cls, problems: tuple[Refusal, ...], *, source: str) -> Self:
-        """Return the refusal that carries these problems."""
+        """Create the error from the problems found in a table."""
         error = cls(count=len(problems), source=source)
         error.problems = problems
         return error

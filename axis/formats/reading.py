@@ -1,7 +1,7 @@
-"""Read a list as people save it: CSV, text with tabs or a workbook, in any usual encoding.
+"""Read a table from CSV, tab-separated text or a workbook in any common encoding.
 
-The row that names the columns may have a title above it. Its names count in any letter case, in
-Vietnamese too, with or without marks. Other columns, headings, notes and empty rows are left out.
+The header row may have a title above it. Column names are matched in any letter case, also in
+Vietnamese, with or without diacritics. Other columns, headings, notes and empty rows are skipped.
 """
 
 from __future__ import annotations
@@ -22,29 +22,29 @@ from axis.formats.sources import Source, open_list
 from axis.formats.spelling import fold, tidy
 from axis.formats.zipped import MOST_BYTES
 
-#: Rows in which the names of the columns are looked for.
+#: The number of leading rows that are searched for the header.
 _TOP: Final = 40
-#: What programs put before the name of a file while it is open.
+#: The prefixes of the lock files that office programs create for an open file.
 _OPEN: Final = ("~$", ".~lock.")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Table:
-    """What was understood of a list."""
+    """A parsed table with its rows, encoding, column names and warnings."""
 
     lines: Sequence[Line] = ()
-    encoding: str = ""  #: such as UTF-8, or of a workbook ``xlsx``, ``xls`` or ``ods``
-    columns: Mapping[str, str] = field(default_factory=dict)  #: column → what the file calls it
-    remarks: tuple[Refusal, ...] = ()  #: what was converted or left out
+    encoding: str = ""  #: such as UTF-8, or ``xlsx``, ``xls`` or ``ods`` for a workbook
+    columns: Mapping[str, str] = field(default_factory=dict)  #: column → its name in the file
+    remarks: tuple[Refusal, ...] = ()  #: warnings about converted or skipped content
 
 
 def load_list(path: Path) -> bytes:
-    """Return the bytes of a list; a file over the limit does not fill the memory.
+    """Return the bytes of a table file, refusing an oversized file without loading it.
 
     Raises:
         AxisError: ``table.too-large``: the file is over the limit.
-        AxisError: ``table.not-opened``: the system refuses to open it.
-        AxisError: ``table.lock-file``: it only tells that a program has the list open.
+        AxisError: ``table.not-opened``: the operating system cannot open the file.
+        AxisError: ``table.lock-file``: the file is the lock file of an office program.
     """
     if path.name.startswith(_OPEN):
         raise AxisError("table.lock-file", file=path.name)
@@ -67,17 +67,17 @@ def read_table(
     names: Mapping[str, str] | None = None,
     days: Sequence[str] = (),
 ) -> Table:
-    """Return the lines of a list below its column names; errors are added to ``problems``.
+    """Parse a table file and add any errors to ``problems``.
 
     Args:
         data: the bytes of the file.
-        problems: gets every reason against the file.
-        required: the columns that must be there.
-        one_of: columns of which at least one must be there, and filled in every line.
+        problems: collects all errors of the file.
+        required: the columns that must be present.
+        one_of: columns of which at least one must be present, and filled in every row.
         optional: the other columns that are read.
         filled: the columns that may not be empty; by default all required ones.
-        names: what people call the columns in Vietnamese; several names are separated by ``;``.
-        days: the columns of days; their cells become ``2025-07-01``.
+        names: the Vietnamese names of the columns; several names are separated by ``;``.
+        days: the date columns, whose cells are normalised to ``2025-07-01``.
     """
     known = {fold(column): column for column in (*required, *one_of, *optional)}
     for column, words in (names or {}).items():
@@ -112,7 +112,7 @@ def read_table(
 
 
 def _incomplete(header: Header, needed: Needed, names: Mapping[str, str]) -> AxisError:
-    """Return the error for a list that does not name all columns; it names those that lack."""
+    """Return the error for a header with missing or duplicate columns."""
     place = Place(line=header.number)
     if header.same:
         exact = "table.same-column"
@@ -125,13 +125,13 @@ def _incomplete(header: Header, needed: Needed, names: Mapping[str, str]) -> Axi
 
 
 def _with_name(column: str, names: Mapping[str, str]) -> str:
-    """Return a column with what people call it: ``code (mã)``."""
+    """Format a column name with its Vietnamese label, as in ``code (mã)``."""
     name = names.get(column, "").split(";")[0]
     return f"{column} ({name})" if name else column
 
 
 def _other_columns(header: Header) -> list[Refusal]:
-    """Return the remark that names the columns that are not used."""
+    """Return a warning that lists the unused columns, if there are any."""
     used = set(header.places.values())
     others = [name for at, name in enumerate(header.cells) if name and at not in used]
     return [AxisError("table.other-columns", columns=", ".join(others)).refusal] if others else []
@@ -140,7 +140,7 @@ def _other_columns(header: Header) -> list[Refusal]:
 def _other_sheets(
     sources: Iterable[Source], chosen: Sequence[tuple[Source, Header]]
 ) -> list[Refusal]:
-    """Return the remark that names the sheets that were read and those that were not."""
+    """Return a warning that lists the sheets that were read and skipped."""
     read = [source.sheet for source, _ in chosen]
     others = [source.sheet for source in sources if source.sheet not in read]
     if (len(read) < 2 and not others) or not read[0]:
@@ -149,18 +149,18 @@ def _other_sheets(
     return [remark.refusal]
 
 
-# --- the names of the columns ---
+# --- header detection ---
 
 
 def _choose(
     sources: Sequence[Source], known: Mapping[str, str], needed: Needed
 ) -> list[tuple[Source, Header]]:
-    """Return the sheets, or else the first source, that name all columns that must be there.
+    """Return all sheets, or the first text source, whose header has the required columns.
 
-    If there is none, the result is the source that names most.
+    If there is none, return the source whose header matches the most columns.
 
     Raises:
-        AxisError: ``table.open-quote``: none can be read.
+        AxisError: ``table.open-quote``: no source can be read.
     """
     found: list[tuple[Source, Header]] = []
     chosen: list[tuple[Source, Header]] = []
@@ -202,20 +202,20 @@ def _header_of(
         if column not in places or (name == column != names[places[column]]):
             places[column] = place
         elif name == column or names[places[column]] != column:
-            same = same or f"{names[places[column]]}, {name}"  # two columns with one meaning
+            same = same or f"{names[places[column]]}, {name}"  # duplicate column
     has_all = all(column in places for column in needed.required)
     has_one = not needed.one_of or not places.keys().isdisjoint(needed.one_of)
     return Header(number, names, places, not same and has_all and has_one, same)
 
 
-# --- days ---
+# --- dates ---
 
 
 def _read_days(lines: Sequence[Line], columns: Sequence[str], problems: Problems) -> None:
-    """Turn the cells of these columns into ``2025-07-01``.
+    """Normalise the cells of the date columns to the form ``2025-07-01``.
 
-    Two numbers before the year are day and month. Only where some day of the file has the month
-    first, the order of the others cannot be told.
+    Two numbers before the year are read as day and month. If any date in a column has the month
+    first, the ambiguous dates of that column are reported as errors.
     """
     for column in columns:
         texts = {line.cells[column] for line in lines}
@@ -232,4 +232,4 @@ def _day(text: str, *, month_first: bool) -> str:
     try:
         return read_day(text, month_first=month_first and has_month_first(text))
     except ValueError:
-        return text  # whoever needs a day refuses it
+        return text  # the caller refuses it if it requires a date

@@ -1,4 +1,4 @@
-"""Show text from outside so that it can neither disguise nor forge the text around it."""
+"""Sanitise untrusted text so that it cannot hide or forge the surrounding output."""
 
 from __future__ import annotations
 
@@ -7,14 +7,14 @@ import re
 import unicodedata
 from typing import Final
 
-#: Control characters, marks of direction and other unseen ones, halves of characters, private use.
+#: The Unicode categories of control, format, surrogate and private-use characters.
 _UNSEEN: Final = frozenset({"Cc", "Cf", "Cs", "Co"})
 
 
 def visible(text: str) -> str:
-    """Return text without characters that command a terminal or change the text's direction.
+    """Remove terminal control characters, direction marks and other invisible characters.
 
-    Line ends and tabs stay.
+    Line breaks and tabs are kept.
     """
     if text.isprintable():
         return text
@@ -24,7 +24,7 @@ def visible(text: str) -> str:
 
 
 def one_line(text: str) -> str:
-    """Return visible text on one line, so that it cannot pretend to be a line of its own."""
+    """Sanitise text and join it into a single line, so that it cannot forge output lines."""
     if text.isprintable():
         return text
     first, *others = text.replace("\t", " ").splitlines() or [""]
@@ -32,14 +32,14 @@ def one_line(text: str) -> str:
 
 
 def host_of(url: str) -> str:
-    """Return a web address without what may be secret: ``https://host/…``."""
+    """Reduce a URL to ``https://host/…``, removing the parts that may be secret."""
     scheme, _, rest = url.partition("://")
     host = re.split(r"[/?#\\]", rest, maxsplit=1)[0].rpartition("@")[2]
     return f"{scheme}://{host}/…" if host else "…"
 
 
 def escape_unseen(encoded: str) -> str:
-    r"""Return JSON with the same value, in which unseen characters are written as ``\uXXXX``."""
+    r"""Escape the non-printable characters in a JSON text as ``\uXXXX``."""
     if encoded.isprintable():
         return encoded
     return "".join(char if char.isprintable() else json.dumps(char)[1:-1] for char in encoded)

@@ -1,7 +1,8 @@
 """Read the visible sheets of a workbook as rows of text.
 
-Run as a program, this reads any workbook from stdin and writes JSON Lines: for each sheet its name,
-then its rows. It ends when it needs too much memory or time, which harms nobody else.
+When run as a program, this module reads any workbook from stdin and writes JSON Lines: the name of
+each sheet, followed by its rows. If it exceeds its memory or time limit, only that process is
+terminated.
 """
 
 from __future__ import annotations
@@ -21,18 +22,18 @@ from python_calamine import (
     SheetVisibleEnum,
 )
 
-#: What the program may use.
+#: The resource limits of the subprocess.
 MOST_MEMORY: Final = 288 * 1024 * 1024
 _MOST_SECONDS: Final = 20
-#: Its exit codes for a file that is no workbook, and for one with a password.
+#: The exit codes for a file that is not a workbook and for a password-protected workbook.
 NO_WORKBOOK, LOCKED = 3, 4
 
 
 def read_visible(data: bytes) -> Iterator[tuple[str, Iterator[tuple[int, list[str]]]]]:
-    """Yield the name of each visible sheet, with its rows: row number, and cells as text.
+    """Yield the name of each visible sheet with its numbered rows of text cells.
 
     Raises:
-        CalamineError: this is no workbook, or a damaged one.
+        CalamineError: the data is not a workbook or is damaged.
     """
     with CalamineWorkbook.from_filelike(io.BytesIO(data)) as book:
         for sheet in book.sheets_metadata:
@@ -45,7 +46,7 @@ def _rows(book: CalamineWorkbook, name: str) -> Iterator[tuple[int, list[str]]]:
     if sheet.start is None:
         return
     before = [""] * sheet.start[1]
-    begins: dict[int, list[tuple[int, int]]] = {}  # cells that go on in the rows below
+    begins: dict[int, list[tuple[int, int]]] = {}  # merged cells that span several rows
     for (top, column), (bottom, _) in sheet.merged_cell_ranges or ():
         if top < bottom:
             begins.setdefault(top + 1, []).append((column, bottom + 1))
@@ -63,7 +64,7 @@ def _rows(book: CalamineWorkbook, name: str) -> Iterator[tuple[int, list[str]]]:
 
 
 def _text(cell: object) -> str:
-    """Return a value as text: whole numbers without a point, days as ``2025-07-01``."""
+    """Format a cell as text, with integers without decimals and dates as ``2025-07-01``."""
     match cell:
         case str():
             return cell

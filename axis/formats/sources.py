@@ -1,4 +1,4 @@
-"""Open a list, and divide it into cells in every way that its separators or sheets allow."""
+"""Open a table file and split it into cells, once per sheet or candidate separator."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ from axis.formats.workbooks import Rows, is_workbook, read_sheets
 from axis.formats.zipped import unpack
 
 _SEPARATORS: Final = (",", ";", "\t", "|")
-#: Excel's own way to name the separator.
+#: Excel's ``sep=`` line, which declares the separator.
 _SEPARATOR_LINE: Final = re.compile(r'"?sep=(.)"?', re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """A sheet of a workbook, or a text as one separator divides it."""
+    """A source of table rows: a workbook sheet, or text split by one separator."""
 
     letters: Letters
     rows: Callable[[], Iterator[tuple[int, list[str]]]]
@@ -32,7 +32,7 @@ class Source:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Opened:
-    """The content of a file: of a text one source for each separator, else each visible sheet."""
+    """An opened table file, with one row source per separator or visible sheet."""
 
     encoding: str
     sources: list[Source]
@@ -40,10 +40,10 @@ class Opened:
 
 
 def open_list(data: bytes) -> Opened:
-    """Return the content of a file, which may be the only one in a ZIP file.
+    """Open a table file, first extracting it if it is the only file in a ZIP archive.
 
     Raises:
-        AxisError: it is empty, no list, or no encoding makes sense of it.
+        AxisError: the file is empty, is not a table, or has an unrecognised encoding.
     """
     data = unpack(data)
     if is_workbook(data):
@@ -89,7 +89,7 @@ def _source_of(sheet: str, rows: Rows) -> Source:
 
 
 def _divide(text: str, separator: str, *, start: int = 0) -> Iterator[tuple[int, list[str]]]:
-    """Yield the rows of a text, with the number of the line in which each begins.
+    """Yield the CSV rows of a text, each with the number of its first line.
 
     Raises:
         AxisError: ``table.open-quote``: a quotation mark is never closed.

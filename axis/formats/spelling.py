@@ -1,4 +1,4 @@
-"""Compare Vietnamese text despite missing diacritics, unseen letters or misplaced tone marks."""
+"""Compare Vietnamese text, ignoring diacritics, invisible characters or tone placement."""
 
 from __future__ import annotations
 
@@ -13,30 +13,30 @@ from axis.formats.syllables import TONES
 _ETH: Final = str.maketrans("\u00d0\u00f0", "\u0110\u0111")
 #: Letters that may be written for đ in a document number.
 _D_WITH_STROKE: Final = "\u0110\u00d0\u0111\u00f0"
-#: Letters that look like the Latin ones; text with others of their alphabets is left alone.
+#: Cyrillic and Greek homoglyphs. Text with other letters of these alphabets is left unchanged.
 _ALIKE: Final = str.maketrans(
     "АВЕКМНОРСТУХІЈЅаеорсухіјѕԛԝΑΒΕΖΗΙΚΜΝΟΡΤΥΧ", "ABEKMHOPCTYXIJSaeopcyxijsqwABEZHIKMNOPTYX"
 )
 _OTHER_ALPHABET: Final = re.compile("[\u0370-\u052f]")
-#: Soft hyphens, zero-width letters, marks of direction, and joiners unless they join pictures.
+#: Soft hyphens, zero-width characters, direction marks, and joiners outside emoji sequences.
 _UNSEEN: Final = re.compile(
     "[\u00ad\u180e\u200b\u200c\u200e\u200f\u202a-\u202e\u2060-\u2069\ufeff]"
     "|\u200d(?![\u2600-\u27bf\U0001f000-\U0001faff])"
 )
 _WIDE: Final = re.compile("[\uff01-\uff5e]")
-#: All these letters; most text has none.
+#: Any of the special characters above. Most text has none.
 _ODD: Final = re.compile(
     "[\u00ad\u0370-\u052f\u180e\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufeff-\uff5e]"
 )
-#: Around the signs of a number, and before it.
+#: The separators within a document number, and the label before it.
 _SIGN: Final = re.compile(r"\s*([-–/])\s*")
 _BEFORE_NUMBER: Final = re.compile(r"^số\s*:?\s*(?=\d)", re.IGNORECASE)
-#: Most letters of one text that are varied independently; 4 letters of 4 kinds give 256 spellings.
+#: The maximum number of letters varied independently. 4 letters of 4 kinds give 256 spellings.
 _VARIED: Final = 4
 
 
 def tidy(text: str) -> str:
-    """Return text as it looks: composed letters, single spaces, nothing unseen, no look-alikes."""
+    """Normalise Unicode composition, whitespace, invisible characters and homoglyphs."""
     if not text.isascii():
         is_odd = _ODD.search(text) is not None
         text = unicodedata.normalize("NFC", _UNSEEN.sub("", text) if is_odd else text)
@@ -69,7 +69,7 @@ def spellings(text: str, letters: str = _D_WITH_STROKE) -> tuple[str, ...]:
 
 
 def number_spellings(text: str) -> tuple[str, ...]:
-    """Return the ways in which a document may write the number or id that a person types.
+    """Return the possible spellings of a document number or id entered by a user.
 
     ``số 12 / qđ–ubnd`` and ``12/QD-UBND`` give, among others, ``12/QĐ-UBND``.
     """
@@ -82,12 +82,12 @@ def number_spellings(text: str) -> tuple[str, ...]:
 
 
 def is_same_name(first: str, second: str) -> bool:
-    """Return whether two spellings mean the same name: ``Hoà`` and ``Hòa``, ``xã`` and ``Xã``."""
+    """Return whether two names differ only in case or tone placement, like ``Hoà`` and ``Hòa``."""
     return first == second or comparable(first) == comparable(second)
 
 
 def comparable(text: str) -> str:
-    """Return a text so that all of its spellings give the same."""
+    """Return a comparison key that ignores case, spacing and the placement of tone marks."""
     if text.isascii():
         return " ".join(text.lower().split())
     return " ".join(f"{letters}{tones}" for letters, tones in _syllables(tidy(text)))

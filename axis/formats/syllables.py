@@ -1,4 +1,4 @@
-"""Tell Vietnamese words from misread letters by the syllables that the language has."""
+"""Distinguish Vietnamese words from garbled text by their syllable structure."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ import unicodedata
 from functools import lru_cache
 from typing import Final
 
-#: Grave, acute, tilde, hook above, dot below: the tones. The other marks make another letter.
+#: The tone marks: grave, acute, tilde, hook above, dot below. Other marks change the letter.
 TONES: Final = frozenset("\u0300\u0301\u0303\u0309\u0323")
 
-#: What may follow the initial consonants, without tones.
+#: The rhymes that may follow the initial consonant, without tones.
 _RHYMES: Final = """
 a ac ach ai am an ang anh ao ap at au ay ăc ăm ăn ăng ăp ăt âc âm ân âng âp ât âu ây
 e ec em en eng eo ep et ê êch êm ên êng ênh êp êt êu
@@ -25,18 +25,18 @@ _KNOWN: Final = frozenset(_RHYMES.split())
 _INITIAL: Final = re.compile(
     r"ch|kh|nh|ph|qu|th|tr|gi(?=[^\W\d_])|(?:ngh|gh)(?=[eêi])|(?:c|ng|g)(?![eêi])|[bdđhklmnprstvx]"
 )
-#: A tone stands on the main vowel, never on a glide behind it.
+#: A tone mark belongs on the main vowel, never on a glide after it.
 _GLIDE: Final = re.compile(r"(?:[aăâeêoôơư][iuy]|[aăâeê]o)$")
 _STOPPED: Final = re.compile(r"(?:c|ch|p|t)$")
-_SOFT: Final = frozenset("\u0301\u0323")  #: the tones that a syllable that ends in a stop can have
-#: Up to the next space or sign; signs beyond ASCII may be letters of an old font.
+_SOFT: Final = frozenset("\u0301\u0323")  #: the tones allowed before a final stop
+#: A word ends at a space or punctuation. Non-ASCII symbols may be letters of a legacy font.
 _WORD: Final = re.compile(r"[^\s\x21-\x40\x5b-\x60\x7b-\x7e–—“”‘’…]+")
 
 
 def share_of_syllables(text: str) -> float:
-    """Return which part of the words with other than ASCII letters can be Vietnamese, 0 to 1.
+    """Return the fraction of non-ASCII words that are valid Vietnamese syllables.
 
-    Abbreviations such as ``HĐND`` do not count. Without any such word the result is 1.
+    Abbreviations such as ``HĐND`` do not count. If there are no such words, the result is 1.
     """
     words = [
         word

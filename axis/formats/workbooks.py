@@ -1,4 +1,4 @@
-"""Read the sheets of a workbook of Excel or LibreOffice as rows of text, within limits of size."""
+"""Read the sheets of an Excel or LibreOffice workbook as text rows, with size limits."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ from typing import Final
 from axis.errors import AxisError
 from axis.formats.file_types import kind_of
 
-#: Unpacked bytes of all sheets, and of each other part, which is kept in memory.
+#: The maximum uncompressed size of all sheets, and of each other member, which is held in memory.
 MOST_SHEETS: Final = 384 * 1024 * 1024
 MOST_PART: Final = 48 * 1024 * 1024
-#: Cells of a sheet, and of the rectangle around its values; 123,000 offices have 1.6 million.
+#: The maximum number of cells in a sheet or its used range. 123,000 offices need 1.6 million.
 MOST_CELLS: Final = 2_500_000
-#: As many cells need the memory of one range of merged cells.
+#: One merged range needs as much memory as this many cells.
 _COST_OF_MERGED: Final = 10
 _CHUNK: Final = 4 * 1024 * 1024
-#: Bytes between two tags; a cell has 32,767 letters at most.
+#: The maximum number of bytes between two tags. A cell has at most 32,767 characters.
 _MOST_TEXT: Final = 1024 * 1024
 
 _OLE: Final = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"
-#: What a ZIP file is that contains this.
+#: The archive member that identifies each ZIP-based file type.
 _PACKED: Final = {
     "xl/workbook.xml": "xlsx",
     "xl/workbook.bin": "xlsb",
@@ -37,7 +37,7 @@ _PACKED: Final = {
     "ppt/presentation.xml": "PowerPoint",
 }
 _SHEETS: Final = "xl/worksheets/"
-#: The column of a cell; column and row of one that is not empty.
+#: These patterns match the column of any cell, and the column and row of a non-empty cell.
 _BEGIN: Final = b'c r="'
 _CELL: Final = re.compile(rb'c r="([A-Z]+)\d')
 _FILLED: Final = re.compile(rb'c r="([A-Z]+)(\d+)"[^>]*(?<!/)>')
@@ -48,18 +48,18 @@ Rows = list[tuple[int, list[str]]]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Workbook:
-    """What a workbook shows; a row is its number, and its cells as text."""
+    """The visible content of a workbook, as numbered rows of text cells."""
 
     kind: str  #: ``xlsx``, ``xls``, ``ods`` or ``xlsb``
     sheets: list[tuple[str, Rows]]  #: name and rows of the visible sheets
-    hidden_rows: int = 0  #: rows that a filter or a person hid; only known of ``xlsx``
+    hidden_rows: int = 0  #: rows hidden by a filter or a user; known only for ``xlsx``
 
 
 def is_workbook(data: bytes) -> bool:
-    """Return whether a file may be a workbook; other files that are no text are refused.
+    """Return whether a file may be a workbook, raising an error for other non-text formats.
 
     Raises:
-        AxisError: ``table.other-file``: it names what the file is.
+        AxisError: ``table.other-file``: the file has another format, which the error names.
     """
     if kind := kind_of(data):
         raise AxisError("table.other-file", kind=kind)
@@ -67,11 +67,11 @@ def is_workbook(data: bytes) -> bool:
 
 
 def read_sheets(data: bytes) -> Workbook:
-    """Return what a workbook shows.
+    """Read the visible sheets of a workbook.
 
     Raises:
-        AxisError: ``table.other-file``: this is no workbook, or it has a password.
-        AxisError: ``table.too-large`` or ``table.empty-rows``: it is over the limits.
+        AxisError: ``table.other-file``: the file is not a workbook or is password-protected.
+        AxisError: ``table.too-large`` or ``table.empty-rows``: the workbook exceeds a limit.
     """
     if data.startswith(_OLE):
         if "EncryptedPackage".encode("utf-16-le") in data:
@@ -100,20 +100,20 @@ def read_sheets(data: bytes) -> Workbook:
         raise AxisError("table.other-file", kind="ZIP") from error
 
 
-def _read_apart(data: bytes, other: str) -> list[tuple[str, Rows]]:
-    """Read a workbook, whose size its file does not tell, in a process with limits."""
+def _read_apart(data: bytes, fallback_kind: str) -> list[tuple[str, Rows]]:
+    """Read a workbook of unknown uncompressed size in a subprocess with resource limits."""
     from axis.formats import sheets
 
-    done = subprocess.run(
+    process = subprocess.run(
         [sys.executable, "-I", sheets.__file__], input=data, capture_output=True, check=False
     )
-    if done.returncode in (sheets.NO_WORKBOOK, sheets.LOCKED):
-        kind = other if done.returncode == sheets.NO_WORKBOOK else "Excel + password"
+    if process.returncode in (sheets.NO_WORKBOOK, sheets.LOCKED):
+        kind = fallback_kind if process.returncode == sheets.NO_WORKBOOK else "Excel + password"
         raise AxisError("table.other-file", kind=kind)
-    if done.returncode:
+    if process.returncode:
         raise AxisError("table.too-large", limit=f"{sheets.MOST_MEMORY >> 20} MB")
     found: list[tuple[str, Rows]] = []
-    for line in done.stdout.splitlines():
+    for line in process.stdout.splitlines():
         match json.loads(line):
             case str(name):
                 found.append((name, []))
@@ -123,7 +123,10 @@ def _read_apart(data: bytes, other: str) -> list[tuple[str, Rows]]:
 
 
 def _check_sizes(archive: zipfile.ZipFile) -> int:
-    """Check the sizes that the archive states; no part unpacks to more. Return its hidden rows."""
+    """Check the size limits of an xlsx archive and return the number of hidden rows.
+
+    The declared sizes are sufficient, because no member is extracted beyond its declared size.
+    """
     sizes = {part.filename: part.file_size for part in archive.infolist()}
     sheets = [name for name in sizes if name.startswith(_SHEETS)]
     largest = max(size for name, size in sizes.items() if name not in sheets)
@@ -140,7 +143,7 @@ def _check_sizes(archive: zipfile.ZipFile) -> int:
 
 
 def _pieces(archive: zipfile.ZipFile, name: str) -> Iterator[bytes]:
-    """Yield a part of the archive in pieces that end before a tag."""
+    """Yield an archive member in chunks that end before an XML tag."""
     rest = b""
     with archive.open(name) as part:
         while chunk := part.read(_CHUNK):
@@ -151,15 +154,17 @@ def _pieces(archive: zipfile.ZipFile, name: str) -> Iterator[bytes]:
             yield text
 
 
-def _look_over(pieces: Iterator[bytes]) -> tuple[bool, int]:
-    """Return whether the cells, empty ones too, reach over the limit, and how many rows are hidden.
+def _look_over(chunks: Iterator[bytes]) -> tuple[bool, int]:
+    """Return whether a sheet's range exceeds the cell limit, and its number of hidden rows.
+
+    The range includes empty cells.
 
     Raises:
         AxisError: ``table.empty-rows``: there are too many to read them quickly.
     """
     columns: set[bytes] = set()
     count = last = hidden = 0
-    for text in pieces:
+    for text in chunks:
         if b' hidden="' in text:
             hidden += len(_HIDDEN_ROW.findall(text))
         if found := re.match(rb"[A-Z]+(\d+)", text[text.rfind(_BEGIN) + len(_BEGIN) :][:20]):
@@ -171,10 +176,10 @@ def _look_over(pieces: Iterator[bytes]) -> tuple[bool, int]:
     return max(map(_column, columns), default=0) * last > MOST_CELLS, hidden
 
 
-def _check_span(pieces: Iterator[bytes]) -> None:
-    """Refuse a sheet with a value so far away that the cells between would fill the memory."""
+def _check_span(chunks: Iterator[bytes]) -> None:
+    """Refuse a sheet whose non-empty cells span a range too large to hold in memory."""
     width, last = 0, 0
-    for text in pieces:
+    for text in chunks:
         filled = _FILLED.findall(text)
         width = max(width, *map(_column, {column for column, _ in filled}), 0)
         last = max(last, *map(int, {row for _, row in filled}), 0)

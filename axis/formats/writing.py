@@ -1,8 +1,8 @@
-"""Write CSV and Excel workbooks in which text stays text, and never becomes a formula or a link.
+"""Write CSV files and Excel workbooks without turning text into formulas or links.
 
-In CSV, text that looks like a formula gets a leading apostrophe, which is removed on reading. So
-does text after a semicolon or a line end: Excel begins a cell there on machines whose lists are
-separated by semicolons.
+In CSV, text that looks like a formula gets a leading apostrophe, which is removed on reading. The
+same applies to text after a semicolon or a line break, because Excel starts a new cell there on
+machines whose list separator is a semicolon.
 """
 
 from __future__ import annotations
@@ -21,16 +21,16 @@ if TYPE_CHECKING:
     from xlsxwriter import Workbook
 
 
-#: Excel takes CSV for UTF-8 only with this at its beginning.
+#: Excel reads a CSV file as UTF-8 only if it starts with this mark.
 BYTE_ORDER_MARK: Final = "\ufeff"
-#: The width of a column follows the longest text in so many rows, within these limits.
+#: The width of a column follows the longest text in this many rows, within the limits below.
 _MEASURED: Final = 200
 _NARROWEST, _WIDEST = 9, 60
 #: The height of a line, and how many characters fit on a printed page.
 _LINE_PT: Final = 15
 _PAGE_WIDTH: Final = 190
 
-#: Apostrophes before it match too, so that reading returns exactly the written text.
+#: Leading apostrophes match too, so that reading returns exactly the written text.
 _FORMULA: Final = re.compile(r"'*[=+\-@\t\r\n＝＋－＠]")
 _INNER: Final = r"(?=['\"]*[=+\-@\t＝＋－＠])"
 _UNMARKED: Final = re.compile(f"([;\r\n]){_INNER}")
@@ -42,7 +42,7 @@ class _Takes(Protocol):
 
 
 def write_csv(file: _Takes, rows: Iterable[Iterable[object]], *, line_end: str = "\r\n") -> None:
-    """Write rows one by one; None is an empty cell."""
+    """Write rows as CSV, with None as an empty cell."""
     line = io.StringIO(newline="")
     writer = csv.writer(line)  # quotes a CR only if it is in its own line terminator
     for row in rows:
@@ -54,7 +54,10 @@ def write_csv(file: _Takes, rows: Iterable[Iterable[object]], *, line_end: str =
 
 @contextmanager
 def new_workbook(file: str | IO[bytes], *, constant_memory: bool = False) -> Iterator[Workbook]:
-    """Yield a workbook that is written to ``file`` at the end; rows must be written in order."""
+    """Yield a new workbook and write it to ``file`` on exit.
+
+    Rows must be written in order.
+    """
     import xlsxwriter
 
     options: dict[str, Any] = {
@@ -79,16 +82,16 @@ def write_sheet(
     fixed: int = 0,
     has_total: bool = False,
 ) -> Any:
-    """Add a sheet with headings that stay in sight, filters and columns as wide as their text.
+    """Add a sheet with a frozen header row, filters and fitted column widths.
 
     Args:
-        book: from :func:`new_workbook`.
-        name: of the sheet.
-        headings: of the columns.
+        book: a workbook from :func:`new_workbook`.
+        name: the name of the sheet.
+        headings: the column headings.
         rows: text, numbers or None for an empty cell; read only once.
-        above: a title and remarks; an empty row follows.
-        fixed: how many columns stay in sight too.
-        has_total: the last row is a sum, which filters leave out.
+        above: a title and remarks to put above the table, followed by an empty row.
+        fixed: the number of frozen columns.
+        has_total: whether the last row is a total, which filters exclude.
     """
     bold = book.add_format({"bold": True, "text_wrap": True, "valign": "top"})
     number = book.add_format({"num_format": "#,##0"})
@@ -128,14 +131,14 @@ def write_sheet(
 
 
 def _width(heading: str, values: Iterable[object]) -> int:
-    """Return the width of a column in characters: no word of its heading is broken."""
+    """Return a column width in characters that does not break any word of the heading."""
     longest = max((len(str(value or "")) for value in values), default=0)
     word = max((len(word) for word in heading.split()), default=0)
     return min(max(longest + 2, len(heading) // 2 + 4, word + 4, _NARROWEST), _WIDEST)
 
 
 def _print_on_a4(sheet: Any, widths: Sequence[int], fixed: int) -> None:
-    """Print on landscape pages that can be read; the fixed columns stand on each of them."""
+    """Set up a sheet for printing on A4 landscape, repeating the frozen columns."""
     sheet.set_landscape()
     sheet.set_paper(9)
     kept = sum(widths[:fixed])
@@ -155,7 +158,7 @@ def add_bars(
     *,
     below: int,
 ) -> None:
-    """Add labelled numbers and their chart to a sheet, two rows below its row ``below``."""
+    """Add labelled numbers and their bar chart to a sheet, two rows after row ``below``."""
     first, last = below + 3, below + 2 + len(bars)
     sheet.set_column(0, 0, min(_WIDEST, 2 + max(len(label) for label, _ in bars)))
     sheet.write_string(first - 1, 0, title, book.add_format({"bold": True}))
@@ -183,7 +186,7 @@ def add_bars(
 def add_columns_chart(
     book: Workbook, sheet: Any, name: str, *, rows: int, colours: Sequence[str]
 ) -> None:
-    """Draw the columns of a sheet as stacked bars beside it; the first has the labels."""
+    """Add a stacked column chart beside a sheet's data, labelled by its first column."""
     chart = book.add_chart({"type": "column", "subtype": "stacked"})
     for column, colour in enumerate(colours, start=1):
         chart.add_series(
@@ -201,7 +204,7 @@ def add_columns_chart(
 
 
 def read_cell(text: str) -> str:
-    """Return the original text of a cell."""
+    """Remove the formula escaping from a CSV cell."""
     text = _MARKED.sub(r"\1", text)
     return text[1:] if text.startswith("'") and _FORMULA.match(text) else text
 

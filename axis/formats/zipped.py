@@ -1,4 +1,4 @@
-"""Take the one file out of a ZIP file, as mail programs and chats send it."""
+"""Extract the single file from a ZIP archive, as sent by mail and chat programs."""
 
 from __future__ import annotations
 
@@ -10,28 +10,28 @@ from typing import Final
 
 from axis.errors import AxisError
 
-#: The largest file that is taken out.
+#: The maximum size of the extracted file.
 MOST_BYTES: Final = 64 * 1024 * 1024
-#: Parts of workbooks and documents, which are ZIP files themselves.
+#: Members that identify workbooks and documents, which are ZIP files themselves.
 _PARTS: Final = frozenset({"[Content_Types].xml", "mimetype", "content.xml"})
 _SHOWN: Final = 5
 
 
 def unpack(data: bytes) -> bytes:
-    """Return the only file in a ZIP file; anything else is returned as it is.
+    """Return the only file in a ZIP archive, or the data unchanged if it is not an archive.
 
     Raises:
-        AxisError: ``table.packed``: it holds several files, or needs a password.
-        AxisError: ``table.too-large``: the file in it is over the limit.
+        AxisError: ``table.packed``: the archive contains several files or requires a password.
+        AxisError: ``table.too-large``: the extracted file exceeds the limit.
     """
     if not data.startswith(b"PK\x03\x04"):
         return data
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
-            parts = [part for part in archive.infolist() if not part.is_dir()]
-            if not _PARTS.isdisjoint(part.filename for part in parts):
+            members = [part for part in archive.infolist() if not part.is_dir()]
+            if not _PARTS.isdisjoint(part.filename for part in members):
                 return data
-            files = [part for part in parts if not _is_by_system(part.filename)]
+            files = [part for part in members if not _is_by_system(part.filename)]
             if len(files) != 1 or files[0].flag_bits & 1:
                 names = [PurePosixPath(part.filename).name for part in files]
                 more = ", …" if len(names) > _SHOWN else ""
@@ -46,6 +46,6 @@ def unpack(data: bytes) -> bytes:
 
 
 def _is_by_system(name: str) -> bool:
-    """Return whether a program put a file there by itself."""
+    """Return whether an archive member is a metadata or lock file created by a program."""
     path = PurePosixPath(name)
     return path.parts[0] == "__MACOSX" or path.name.startswith((".", "~$")) or path.suffix == ".db"

@@ -1,4 +1,4 @@
-"""Checkpoints (C2SP tlog-checkpoint): the signed size and root of a log."""
+"""Parse and verify checkpoints (C2SP tlog-checkpoint), the signed size and root of a log."""
 
 from __future__ import annotations
 
@@ -18,20 +18,20 @@ MAX_SIZE: Final = 2**63 - 1
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Checkpoint:
-    """A log's name, how many entries it has, and the root over them."""
+    """The name, entry count and Merkle root hash of a log."""
 
     origin: str
     size: int
     root: bytes  #: 32 bytes
 
     def __str__(self) -> str:
-        """The text that is signed."""
+        """Return the checkpoint text that is signed."""
         return f"{self.origin}\n{self.size}\n{base64.b64encode(self.root).decode()}\n"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class VerifiedCheckpoint:
-    """A checkpoint with verified signatures: that of the log, and those by other known keys."""
+    """A checkpoint whose log signature and known cosignatures have been verified."""
 
     checkpoint: Checkpoint
     log_key: VerifierKey
@@ -75,10 +75,9 @@ def verify_checkpoint(
 
     Raises:
         AxisError: ``ledger.note-malformed``: the note cannot be read.
-        AxisError: ``ledger.note-signature``: the log's signature is missing, or one by a known key
-            is invalid.
-        AxisError: ``ledger.checkpoint-malformed``: the text is not a checkpoint, or one of another
-            log.
+        AxisError: ``ledger.note-signature``: the log's signature is missing, or a signature by a
+            known key is invalid.
+        AxisError: ``ledger.checkpoint-malformed``: the text is not a checkpoint of this log.
     """
     parsed = parse_note(note)
     verified = verify_note(parsed, (log_key, *others))

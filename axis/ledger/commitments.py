@@ -47,5 +47,5 @@ def field_salt(salt: bytes, name: str) -> str:
 
 
 def commitment(salt: str, name: str, value: str) -> str:
-    """Return ``sha256:…`` over the canonical JSON array of salt, name and value."""
+    """Return the SHA-256 commitment to the canonical JSON array of salt, name and value."""
     return "sha256:" + hashlib.sha256(encode_canonical((salt, name, value))).hexdigest()

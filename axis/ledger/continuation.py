@@ -1,4 +1,4 @@
-"""The first entry of a new year's log, which refers to the end of the previous log."""
+"""Build the first entry of a new year's log, which refers to the end of the previous log."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from axis.ledger.events import Event
 def continuation(ended: Checkpoint, origin: str, now: datetime) -> SealedEntry:
     """Return the entry that links the log ``origin`` to the last checkpoint of the previous one.
 
-    It contains nothing confidential, so its salt is derived from the log's name, and anyone can
-    open it.
+    The entry contains nothing confidential, so its salt is derived from the log's name and anyone
+    can open its commitments.
     """
     key = hashlib.sha256(origin.encode()).digest()
     return Sealer(key).seal(

@@ -33,17 +33,20 @@ _CONFIDENTIAL: Final = frozenset({Event.LEGAL_HOLD, Event.LEGAL_HOLD_LIFTED})
 
 
 class Entry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """An event to record. The second group of fields is published only as commitments."""
+    """An event to record in the ledger.
+
+    The second group of fields is published only as commitments.
+    """
 
     event: Event
-    at: datetime  #: aware; written in UTC with milliseconds
+    at: datetime  #: timezone-aware; written in UTC with milliseconds
     package_id: UUID
     delivery_id: UUID | None = None
     occurrence: str = ""  #: distinguishes repeated events of one delivery; else empty
     prev: UUID | None = None  #: id of the preceding entry (:meth:`Sealer.entry_id`)
     reason: str | None = None  #: error code; required for every negative event
     status: str | None = None  #: business status of QCVN 102, two digits
-    weak: str | None = None  #: why the signature is weak by today's profile, if it is
+    weak: str | None = None  #: why the signature is weak under the current profile, if it is
     #: further public facts, such as the revocation lists used; keys in ASCII
     facts: Mapping[str, str | int] | None = None
 
@@ -54,12 +57,12 @@ class Entry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     system: str | None = None  #: id of the system that acted
     document: str | None = None  #: DocumentId, or number/notation such as 7816/VPCP-TTĐT
     parts: tuple[bytes, ...] = ()  #: SHA-256 of each attachment (32 bytes each)
-    who: str | None = None  #: the person who caused the event manually
-    why: str | None = None  #: the reason given by that person
+    who: str | None = None  #: the user who caused the event manually
+    why: str | None = None  #: the reason given by that user
 
 
 class SealedEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """An entry ready to be appended, with the salt and values of its commitments."""
+    """An encoded ledger entry, ready to append, with the salt and values of its commitments."""
 
     entry_id: UUID
     package_id: UUID
@@ -71,7 +74,10 @@ class SealedEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class LoggedEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """An entry in the database; ``leaf_index`` is None until the notary has ordered it."""
+    """A ledger entry stored in the database.
+
+    ``leaf_index`` is None until the notary has assigned the entry its position in the log.
+    """
 
     log: int | None  #: year of the log
     leaf_index: int | None  #: index in the log, consecutive from 0
@@ -85,12 +91,18 @@ class LoggedEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def is_confidential(self) -> bool:
-        """Whether the offices are not told: a legal hold may be part of an investigation."""
+        """Whether the entry is hidden from offices because it concerns a legal hold.
+
+        A legal hold may be part of an investigation.
+        """
         return self.delivery_id is None and parse_leaf(self.leaf).event in _CONFIDENTIAL
 
 
 class Leaf(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, gc=False):
-    """The fields of an entry as everyone may read them; absent ones are not written."""
+    """The public fields of a ledger entry.
+
+    Unset fields are omitted from the JSON encoding.
+    """
 
     # Sorted by their JSON names, so that they are written in canonical order.
     body: str | msgspec.UnsetType = msgspec.UNSET
@@ -124,10 +136,10 @@ _LEAF: Final = msgspec.json.Decoder(ready(Leaf))
 
 
 class Sealer:
-    """Encodes entries with ids and salts that are derived from a secret key."""
+    """An encoder of ledger entries that derives their ids and salts from a secret key."""
 
     def __init__(self, salt_key: bytes) -> None:
-        """Keep the key in memory.
+        """Store the secret key from which ids and salts are derived.
 
         Raises:
             AxisError: ``ledger.salt-key``: the key is shorter than 32 bytes.
@@ -140,23 +152,23 @@ class Sealer:
     def entry_id(
         self, event: Event, package_id: UUID, delivery_id: UUID | None = None, occurrence: str = ""
     ) -> UUID:
-        """Return the id of an event's entry (UUID version 8); the same event has the same id."""
+        """Return the deterministic id (UUID version 8) of the ledger entry for an event."""
         return _id(self._secret(event, package_id, delivery_id, occurrence))
 
     def _secret(
         self, event: Event, package_id: UUID, delivery_id: UUID | None, occurrence: str
     ) -> bytes:
-        """Return 48 bytes for an event: its public id, then its secret salt."""
+        """Derive 48 bytes for an event: its public id followed by its secret salt."""
         delivery = delivery_id.bytes if delivery_id else _NO_DELIVERY
         step = package_id.bytes + delivery + f"{event}\x00{occurrence}".encode()
         return blake2b(step, digest_size=48, key=self._key, person=b"axis entry v1").digest()
 
     def digest(self, value: bytes, *, size: int = 32) -> bytes:
-        """Return a keyed digest of a secret, by which nobody without the key can guess it."""
+        """Return a keyed digest of a secret, which cannot be brute-forced without the key."""
         return blake2b(value, digest_size=size, key=self._key, person=b"axis secret v1").digest()
 
     def seal(self, entry: Entry) -> SealedEntry:
-        """Return the final bytes of an entry, with its salts.
+        """Encode a ledger entry, replacing its confidential values with salted commitments.
 
         Raises:
             AxisError: ``ledger.entry-too-large``: the entry does not fit into an entry bundle.
@@ -201,11 +213,11 @@ class Sealer:
 
 
 def parse_leaf(leaf: bytes) -> Leaf:
-    """Parse an entry.
+    """Parse the canonical JSON bytes of a ledger entry.
 
     Raises:
-        AxisError: ``ledger.entry-malformed``: not an entry of a known version, or not in canonical
-            form.
+        AxisError: ``ledger.entry-malformed``: the bytes are not a canonical entry of a known
+            version.
     """
     try:
         value = _LEAF.decode(leaf)
@@ -224,7 +236,7 @@ def _id(secret: bytes) -> UUID:
 
 
 def _values(entry: Entry) -> dict[str, str | UUID]:
-    """Return the committed values, by their names in the entry.
+    """Return the confidential values of an entry, keyed by commitment name.
 
     Ids are not converted: the encoder writes them as text in a fifth of the time of ``str``.
     """

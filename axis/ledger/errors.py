@@ -1,4 +1,4 @@
-"""Errors of the ledger: entries, proofs, checkpoints, tiles and keys."""
+"""Exception classes for ledger entries, proofs, checkpoints, tiles and keys."""
 
 from __future__ import annotations
 
@@ -6,24 +6,24 @@ from axis.errors import AxisError
 
 
 class NotaryBusyError(AxisError):
-    """Another notary is active, and there is only one."""
+    """Another notary process is active, and only one may run at a time."""
 
     code = "notary.busy"
 
 
 class VerifierKeyError(AxisError):
-    """A text is no verifier key."""
+    """A string is not a valid verifier key."""
 
     code = "ledger.verifier-key"
 
 
 class RollbackSeenError(AxisError):
-    """The log offers a smaller tree than it did before."""
+    """The log presented a smaller tree than before, which indicates a rollback."""
 
     code = "ledger.rolled-back"
 
 
 class CosignersOverdueError(AxisError):
-    """Too few witnesses have cosigned for too long."""
+    """The required number of witness cosignatures has been missing for too long."""
 
     code = "notary.cosigners-overdue"

@@ -1,4 +1,4 @@
-"""The events that are recorded in the ledger, with the names of ETSI EN 319 522 where it has one.
+"""Define the ledger event types, using the names of ETSI EN 319 522 where they exist.
 
 The ETSI events are URIs ``http://uri.etsi.org/19522/Event/<name>``. Events that the standard does
 not have are our own sub-events under ``urn:axis:event:``; the comments give the ETSI group that
@@ -16,7 +16,7 @@ _OWN: Final = "urn:axis:event:"
 
 
 class Event(StrEnum):
-    """The events, by their URI."""
+    """The types of ledger events, identified by URI."""
 
     # A: submission
     #: the package is valid and durably stored
@@ -29,13 +29,13 @@ class Event(StrEnum):
     # C: consent of the receiver
     CONSIGNMENT_ACCEPTANCE = _ETSI + "ConsignmentAcceptance"  #: the receiver registered it (03)
     CONSIGNMENT_REJECTION = _ETSI + "ConsignmentRejection"  #: the receiver refused it (02)
-    ACCEPTANCE_REJECTION_EXPIRY = _ETSI + "AcceptanceRejectionExpiry"  #: no answer in time
+    ACCEPTANCE_REJECTION_EXPIRY = _ETSI + "AcceptanceRejectionExpiry"  #: no reply in time
     # D: consignment
     CONTENT_CONSIGNMENT = _ETSI + "ContentConsignment"  #: routed into the receiver's mailbox
     CONTENT_CONSIGNMENT_FAILURE = _ETSI + "ContentConsignmentFailure"  #: cannot be delivered
     CONSIGNMENT_NOTIFICATION = _ETSI + "ConsignmentNotification"
     CONSIGNMENT_NOTIFICATION_FAILURE = _ETSI + "ConsignmentNotificationFailure"
-    #: D: held for a decision by a person; ``reason`` has the cause
+    #: D: held for an operator's decision; ``reason`` has the cause
     CONSIGNMENT_HELD = _OWN + "ConsignmentHeld"
     CONSIGNMENT_RELEASED = _OWN + "ConsignmentReleased"  #: D: no longer held
     CONSIGNMENT_PARKED = _OWN + "ConsignmentParked"  #: D: parked; ``reason`` has the cause
@@ -45,11 +45,12 @@ class Event(StrEnum):
     CONTENT_FETCH = _OWN + "ContentFetch"  #: E: the bytes were fetched, but not confirmed yet
     CONTENT_HANDOVER = _ETSI + "ContentHandover"  #: the receiver's system confirmed
     CONTENT_HANDOVER_FAILURE = _ETSI + "ContentHandoverFailure"
-    # what offices say about a document afterwards (QCVN 102:2016); ``status`` has the number
+    # statuses that offices report for a document (QCVN 102:2016); ``status`` has the number
     BUSINESS_STATUS = _OWN + "BusinessStatus"
     #: a recall, update or replacement was requested from a receiver
     CHANGE_REQUEST = _OWN + "ChangeRequest"
-    DEADLINE_REMINDER = _OWN + "DeadlineReminder"  #: late by the service level, and escalated
+    #: a service-level deadline was missed and escalated
+    DEADLINE_REMINDER = _OWN + "DeadlineReminder"
     #: the signatures of an attached PDF file were checked; ``facts`` name the result and the report
     ATTACHMENT_CHECK = _OWN + "AttachmentCheck"
     # storage of package bytes
@@ -57,13 +58,13 @@ class Event(StrEnum):
     LEGAL_HOLD = _OWN + "LegalHold"  #: the bytes must not be purged
     LEGAL_HOLD_LIFTED = _OWN + "LegalHoldLifted"
     # events about the ledger itself
-    LEDGER_CONTINUATION = _OWN + "LedgerContinuation"  #: first entry of a log: end of the last one
+    LEDGER_CONTINUATION = _OWN + "LedgerContinuation"  #: a log's first entry links to the last log
     LEDGER_EXPORT = _OWN + "LedgerExport"  #: an auditor was given an export
     # actions of operators
-    ADMINISTRATIVE_ACT = _OWN + "AdministrativeAct"  #: a person ran a command; ``facts`` name it
-    # who looked at documents
+    ADMINISTRATIVE_ACT = _OWN + "AdministrativeAct"  #: a user ran the command in ``facts``
+    # the access log of documents
     READINGS_RECORDED = _OWN + "ReadingsRecorded"  #: ``facts``: a day, its records and their digest
-    READINGS_PURGE = _OWN + "ReadingsPurge"  #: the records of the days before one were removed
+    READINGS_PURGE = _OWN + "ReadingsPurge"  #: the records before a given day were removed
 
 
 #: Business statuses that ETSI has an event for; all others are :attr:`Event.BUSINESS_STATUS`.
@@ -78,6 +79,6 @@ def event_of_status(status_code: str) -> Event:
     return EVENT_OF_STATUS.get(status_code, Event.BUSINESS_STATUS)
 
 
-#: Key of ``facts``: why an office gets a package that does not name it. An update added it, or it
-#: has the document that the package is about.
+#: A key of ``facts`` and its values, which explain why an office receives a package that does not
+#: name it: an update added the office, or the office holds the document that the package refers to.
 RECEIVER, ADDED, HOLDER = "receiver", "added", "holder"

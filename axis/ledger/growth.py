@@ -9,18 +9,18 @@ from axis.ledger.tiles import WIDTH, Tile, TileNodes, encode_bundle
 
 
 class GrowingTree:
-    """The right edge of a log: hashes and entries that are not yet in full tiles.
+    """An append-only Merkle tree that holds only the hashes and entries of partial tiles.
 
-    ``append`` entries, then ``cut`` the tiles that were added since the last cut.
+    Call ``append`` for each entry, then ``cut`` to get the tiles added since the previous call.
     """
 
     def __init__(
         self, size: int = 0, rows: Sequence[Sequence[bytes]] = (), entries: Sequence[bytes] = ()
     ) -> None:
-        """Start with ``size`` entries.
+        """Restore the right edge of a tree that has ``size`` entries.
 
         Args:
-            size: how many entries the log has.
+            size: the number of entries in the log.
             rows: for each tile level, the hashes in its partial tile.
             entries: the entries in the partial bundle.
         """
@@ -47,7 +47,7 @@ class GrowingTree:
         return digest
 
     def cut(self) -> list[tuple[Tile, bytes]]:
-        """Return the full tiles since the last cut, and the current partial ones."""
+        """Return the tiles completed since the previous call, and the current partial tiles."""
         tiles, self._full = self._full, []
         if self._entries:
             partial = Tile(None, self.size // WIDTH, len(self._entries))
@@ -60,7 +60,7 @@ class GrowingTree:
 
     @property
     def root(self) -> bytes:
-        """The root over all entries."""
+        """The Merkle root hash of all entries."""
         nodes = TileNodes(lambda tile: b"".join(self._rows[tile.level or 0]), self.size)
         return root_hash(nodes, self.size)
 

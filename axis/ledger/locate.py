@@ -1,4 +1,4 @@
-"""Find the rows that do not match the signed root, with the help of verified tiles.
+"""Use verified tiles to find the ledger rows that do not match the signed root.
 
 A tile is trusted if its hash is in the tile above it, and so on up to the signed root; such a tile
 cannot be forged. Rows are then compared with trusted tiles.
@@ -56,10 +56,10 @@ class TrustedTiles:
 
 @dataclass(frozen=True, slots=True)
 class TileVerdict:
-    """The result of comparing rows with tiles."""
+    """The result of comparing ledger rows with the published tiles."""
 
-    located: list[Finding]  #: findings that apply if the rows do not give the signed root
-    shown: list[Finding]  #: findings that apply if they do: wrong tiles
+    located: list[Finding]  #: findings that apply if the rows do not match the signed root
+    shown: list[Finding]  #: findings that apply if the rows match it: invalid tiles
     #: root hashes of the full tiles, from the rows; None if a row is missing
     roots: list[bytes | None]
 
@@ -67,52 +67,54 @@ class TileVerdict:
 def locate(
     trusted: TrustedTiles, tiles: Tiles, start: int, hashes: Sequence[bytes | None]
 ) -> TileVerdict:
-    """Compare the leaf hashes of rows from ``start`` (a multiple of 256) with the published tiles.
+    """Compare the leaf hashes of ledger rows with the published tiles.
+
+    The first hash belongs to the index ``start``, which must be a multiple of 256.
 
     Returns:
         The rows that differ from the signed ones, the tiles that cannot be trusted, and, if only
             the hash of a tile is known and its rows do not match, the range of these rows.
     """
-    verdict = TileVerdict([], [], [])
+    comparison = TileVerdict([], [], [])
     for low in range(0, len(hashes), WIDTH):
         part = hashes[low : low + WIDTH]
         first = start + low
         root = _root_of_tile(part)
         if len(part) == WIDTH:
-            verdict.roots.append(root)
-        is_shown = is_published(tiles, Tile(0, first // WIDTH, len(part)), part)
-        if not is_shown:
-            verdict.shown.append(Finding(first, Wrong.TILE, first + len(part)))
+            comparison.roots.append(root)
+        matches_tile = is_published(tiles, Tile(0, first // WIDTH, len(part)), part)
+        if not matches_tile:
+            comparison.shown.append(Finding(first, Wrong.TILE, first + len(part)))
         # Rows that give the signed hash of their tile are correct.
-        if is_shown and root is not None and root == trusted.root_of_tile(first // WIDTH):
+        if matches_tile and root is not None and root == trusted.root_of_tile(first // WIDTH):
             continue
-        verdict.located.extend(_in_tile(trusted, first, part, root))
-    return verdict
+        comparison.located.extend(_in_tile(trusted, first, part, root))
+    return comparison
 
 
 def _in_tile(
     trusted: TrustedTiles, first: int, part: Sequence[bytes | None], root: bytes | None
 ) -> Iterator[Finding]:
-    believed = trusted.hashes(0, first // WIDTH)
-    if believed is not None:
-        for place, (row, tile) in enumerate(zip(part, believed, strict=True)):
+    trusted_hashes = trusted.hashes(0, first // WIDTH)
+    if trusted_hashes is not None:
+        for place, (row, tile) in enumerate(zip(part, trusted_hashes, strict=True)):
             if row is not None and row != tile:
                 yield Finding(first + place, Wrong.LEAF)
         return
     yield Finding(first, Wrong.TILE, first + len(part))
-    due = trusted.root_of_tile(first // WIDTH) if root is not None else None
-    if due is not None and root != due:
+    expected_root = trusted.root_of_tile(first // WIDTH) if root is not None else None
+    if expected_root is not None and root != expected_root:
         yield Finding(first, Wrong.UNSIGNED, first + WIDTH)
 
 
 def _root_of_tile(part: Sequence[bytes | None]) -> bytes | None:
-    """Return the root hash of a full tile's rows; None if partial or incomplete."""
+    """Return the root hash of a tile's rows, or None if the tile is partial or lacks a row."""
     whole = [digest for digest in part if digest is not None]
     return levels_of(whole)[-1][0] if len(whole) == WIDTH else None
 
 
 def root_of_parts(tile_roots: Sequence[bytes], rest: Sequence[bytes], size: int) -> bytes:
-    """Return the root over ``size`` leaves, from the hashes of full tiles and the rest."""
+    """Compute the Merkle root from the hashes of full tiles and the remaining leaf hashes."""
     below = levels_of(rest)
     above = levels_of(tile_roots)
     start = len(tile_roots) * WIDTH

@@ -1,4 +1,4 @@
-"""The Merkle tree of RFC 9162 §2.1 (same as RFC 6962 §2.1) with SHA-256: build, prove and verify.
+"""Build Merkle trees and proofs with SHA-256, and verify them (RFC 9162 and 6962, §2.1).
 
 A node is identified by level and index: node ``i`` at level ``l`` covers the leaves from ``i *
 2**l`` to before ``(i + 1) * 2**l``, and exists once all of them do. Every hash from outside must
@@ -21,17 +21,23 @@ Nodes = Callable[[int, int], bytes]
 
 
 def leaf_hash(entry: bytes) -> bytes:
-    """Hash an entry (RFC 9162 §2.1.1). The prefix 0x00 distinguishes leaves from nodes."""
+    """Return the Merkle leaf hash of an entry (RFC 9162 §2.1.1).
+
+    The prefix 0x00 distinguishes leaves from inner nodes.
+    """
     return hashlib.sha256(b"\x00" + entry).digest()
 
 
 def node_hash(left: bytes, right: bytes) -> bytes:
-    """Hash two children (32 bytes each; RFC 9162 §2.1.1). The prefix 0x01 marks a node."""
+    """Return the hash of an inner node from its two 32-byte children (RFC 9162 §2.1.1).
+
+    The prefix 0x01 marks an inner node.
+    """
     return hashlib.sha256(b"\x01" + left + right).digest()
 
 
 def whole_nodes(start: int, stop: int) -> list[tuple[int, int]]:
-    """Return the smallest set of nodes that covers exactly the leaves ``start`` to before ``stop``.
+    """Return the smallest set of nodes that covers exactly the leaves in ``[start, stop)``.
 
     ``start`` must be a multiple of the largest power of two that is below ``stop - start`` or
     equals it, as it is for every subtree of RFC 9162; the nodes come from left to right.
@@ -45,7 +51,7 @@ def whole_nodes(start: int, stop: int) -> list[tuple[int, int]]:
 
 
 def fold(hashes: Sequence[bytes]) -> bytes:
-    """Combine the hashes of :func:`whole_nodes` into the hash of the subtree."""
+    """Combine the hashes of a subtree's covering nodes into the hash of the subtree."""
     if not hashes:
         return EMPTY_ROOT
     *rest, joined = hashes
@@ -55,7 +61,7 @@ def fold(hashes: Sequence[bytes]) -> bytes:
 
 
 def subtree_hash(nodes: Nodes, start: int, stop: int) -> bytes:
-    """Return the hash of a subtree of RFC 9162: the leaves ``start`` to before ``stop``."""
+    """Return the RFC 9162 hash of the subtree over the leaves in ``[start, stop)``."""
     return fold([nodes(level, index) for level, index in whole_nodes(start, stop)])
 
 
@@ -65,7 +71,7 @@ def root_hash(nodes: Nodes, size: int) -> bytes:
 
 
 def inclusion_proof(nodes: Nodes, index: int, size: int) -> list[bytes]:
-    """Return the path of a leaf in the tree of ``size`` leaves, its sibling first (§2.1.3.1).
+    """Return the inclusion proof of a leaf, starting with its sibling (RFC 9162 §2.1.3.1).
 
     Raises:
         AxisError: ``ledger.not-included``: the tree has no leaf ``index``.
@@ -85,7 +91,7 @@ def inclusion_proof(nodes: Nodes, index: int, size: int) -> list[bytes]:
 
 
 def consistency_proof(nodes: Nodes, old: int, new: int) -> list[bytes]:
-    """Return the proof that the tree of ``new`` leaves begins with that of ``old`` (§2.1.4.1).
+    """Return the consistency proof between two tree sizes (RFC 9162 §2.1.4.1).
 
     From the empty tree, and from a tree to itself, the proof is empty.
 
@@ -115,11 +121,11 @@ def consistency_proof(nodes: Nodes, old: int, new: int) -> list[bytes]:
 def verify_inclusion(
     leaf: bytes, index: int, size: int, proof: Sequence[bytes], root: bytes
 ) -> None:
-    """Check that ``leaf`` (a leaf hash) is leaf ``index`` of the tree (RFC 9162 §2.1.3.2).
+    """Verify that a leaf hash is at position ``index`` of the tree (RFC 9162 §2.1.3.2).
 
     Raises:
-        AxisError: ``ledger.hash-length``: a hash has not 32 bytes.
-        AxisError: ``ledger.not-included``: it is not, or the proof has the wrong length.
+        AxisError: ``ledger.hash-length``: a hash is not 32 bytes long.
+        AxisError: ``ledger.not-included``: the proof is invalid or has the wrong length.
     """
     _check_lengths((leaf, root, *proof))
     if root_from_inclusion(leaf, index, size, proof) != root:
@@ -130,7 +136,7 @@ def root_from_inclusion(leaf: bytes, index: int, size: int, proof: Sequence[byte
     """Calculate the root from a leaf hash and its inclusion proof.
 
     Raises:
-        AxisError: ``ledger.hash-length``: a hash has not 32 bytes.
+        AxisError: ``ledger.hash-length``: a hash is not 32 bytes long.
         AxisError: ``ledger.not-included``: the index is outside the tree, or the proof has the
             wrong length.
     """
@@ -156,11 +162,11 @@ def root_from_inclusion(leaf: bytes, index: int, size: int, proof: Sequence[byte
 def verify_consistency(
     old: int, new: int, proof: Sequence[bytes], old_root: bytes, new_root: bytes
 ) -> None:
-    """Check that the tree of ``new`` leaves begins with the tree of ``old`` (RFC 9162 §2.1.4.2).
+    """Verify that the new tree extends the old tree (RFC 9162 §2.1.4.2).
 
     Raises:
-        AxisError: ``ledger.hash-length``: a hash has not 32 bytes.
-        AxisError: ``ledger.not-consistent``: it does not, or the proof has the wrong length.
+        AxisError: ``ledger.hash-length``: a hash is not 32 bytes long.
+        AxisError: ``ledger.not-consistent``: the proof is invalid or has the wrong length.
     """
     _check_lengths((old_root, new_root, *proof))
     refusal = AxisError("ledger.not-consistent", old=old, new=new)
@@ -178,23 +184,23 @@ def verify_consistency(
     node, last = old - 1, new - 1
     while node & 1:
         node, last = node >> 1, last >> 1
-    was = becomes = path[0]
+    old_hash = new_hash = path[0]
     for sibling in path[1:]:
         if last == 0:
             raise refusal
         if node & 1 or node == last:
-            was, becomes = node_hash(sibling, was), node_hash(sibling, becomes)
+            old_hash, new_hash = node_hash(sibling, old_hash), node_hash(sibling, new_hash)
             while node and not node & 1:
                 node, last = node >> 1, last >> 1
         else:
-            becomes = node_hash(becomes, sibling)
+            new_hash = node_hash(new_hash, sibling)
         node, last = node >> 1, last >> 1
-    if last != 0 or was != old_root or becomes != new_root:
+    if last != 0 or old_hash != old_root or new_hash != new_root:
         raise refusal
 
 
 def levels_of(hashes: Sequence[bytes]) -> list[list[bytes]]:
-    """Return the complete nodes above these hashes, level by level, starting with the hashes."""
+    """Return the given hashes and each level of complete parent nodes above them."""
     sha256, levels = hashlib.sha256, [list(hashes)]
     while len(levels[-1]) > 1:
         below = levels[-1]

@@ -43,7 +43,10 @@ class VerifierKey:
 
     @property
     def key_id(self) -> bytes:
-        """The first 4 bytes of the hash over name, type and key (signed-note, Signatures)."""
+        """The key id: the first 4 bytes of the SHA-256 hash of the name, type and public key.
+
+        See the section "Signatures" of C2SP signed-note.
+        """
         return hashlib.sha256(
             self.name.encode() + b"\n" + bytes([self.kind]) + self.public
         ).digest()[:4]
@@ -55,7 +58,7 @@ class VerifierKey:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SignatureLine:
-    """One signature of a note, verified or not."""
+    """A signature line of a signed note, not necessarily verified."""
 
     name: str
     key_id: bytes  #: 4 bytes
@@ -67,7 +70,7 @@ class SignatureLine:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Verified:
-    """A verified signature; a cosignature has a time."""
+    """A verified note signature, with its timestamp if it is a cosignature."""
 
     key: VerifierKey
     at: datetime | None = None
@@ -75,7 +78,7 @@ class Verified:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Note:
-    """A parsed note; its signatures are not verified."""
+    """A parsed signed note whose signatures have not been verified."""
 
     text: str  #: ends in a newline
     signatures: tuple[SignatureLine, ...]
@@ -86,20 +89,20 @@ class Note:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HeldKey:
-    """An Ed25519 key outside this process, such as in a token."""
+    """An Ed25519 key stored outside this process, such as in a hardware token."""
 
     public: bytes  #: 32 bytes
     sign: Callable[[bytes], bytes]  #: returns the signature (64 bytes) over a message
 
 
 class NoteSigner:
-    """Signs texts under a name with an Ed25519 key."""
+    """A signer of notes that uses a named Ed25519 key."""
 
     def __init__(self, name: str, key: Ed25519PrivateKey | HeldKey, kind: int = ED25519) -> None:
-        """Keep the key.
+        """Store the signing key and derive its verifier key.
 
         Raises:
-            VerifierKeyError: the name is empty or has a space or a plus in it.
+            VerifierKeyError: the name is empty or contains a space or a plus sign.
         """
         _check_name(name)
         self._key = key
@@ -120,10 +123,11 @@ class NoteSigner:
 
 
 def parse_verifier_key(text: str) -> VerifierKey:
-    """Read ``name+keyid+base64``.
+    """Parse a verifier key in the form ``name+keyid+base64``.
 
     Raises:
-        VerifierKeyError: not of that form, of an unknown type, or the id is not the key's.
+        VerifierKeyError: the text is malformed, the type is unknown, or the id does not match the
+            key.
     """
     name, _, rest = text.strip().partition("+")
     key_id, _, encoded = rest.partition("+")
@@ -141,11 +145,11 @@ def parse_verifier_key(text: str) -> VerifierKey:
 
 
 def parse_note(note: str | bytes) -> Note:
-    """Parse a note.
+    """Parse a signed note without verifying its signatures.
 
     Raises:
-        AxisError: ``ledger.note-malformed``: not UTF-8, a control character, no text, no signature,
-            a broken line.
+        AxisError: ``ledger.note-malformed``: the note is not UTF-8, contains a control character or
+            a malformed line, or lacks the text or a signature.
     """
     if len(note) > MAX_NOTE_BYTES:
         raise AxisError("ledger.note-malformed", reason="too long")
@@ -165,7 +169,7 @@ def parse_note(note: str | bytes) -> Note:
 
 
 def verify_note(note: Note, keys: Iterable[VerifierKey]) -> list[Verified]:
-    """Return the signatures by known keys, all of them verified, each key once.
+    """Verify a note's signatures by known keys and return one signature per key.
 
     The caller must check that the signatures it requires are among them.
 

@@ -1,4 +1,4 @@
-"""Open an entry: check the disclosed values against its commitments.
+"""Verify the disclosed values of a ledger entry against its commitments.
 
 This runs once per entry when a log is verified, so there is a fast path for correct entries; only
 incorrect ones are checked field by field, to name the wrong value.
@@ -36,7 +36,10 @@ def open_entry(leaf: bytes, salt: bytes, opening: bytes) -> Mapping[str, str]:
 
 
 def open_leaf(leaf: Leaf, salt: bytes, opening: bytes) -> Mapping[str, str]:
-    """Like :func:`open_entry`, for a parsed entry."""
+    """Verify and return the committed values of an already parsed ledger entry.
+
+    This behaves like :func:`open_entry`.
+    """
     try:
         values = _OPENING.decode(opening)
     except (msgspec.DecodeError, UnicodeError) as error:
@@ -63,12 +66,12 @@ def _open_by_field(
     if encode_canonical(values) != opening:
         raise AxisError("ledger.entry-malformed", reason="the opening is not in canonical form")
     for name in COMMITMENTS:
-        due = getattr(leaf, LEAF_FIELDS[name])
+        expected = getattr(leaf, LEAF_FIELDS[name])
         value = values.get(name)
         if value is None:
-            if due is not msgspec.UNSET:
+            if expected is not msgspec.UNSET:
                 raise AxisError("ledger.opening-mismatch", name=name)
-        elif commitment(field_salt(salt, name), name, value) != due:
+        elif commitment(field_salt(salt, name), name, value) != expected:
             raise AxisError("ledger.opening-mismatch", name=name)
     unknown = values.keys() - set(COMMITMENTS)
     if unknown:
@@ -77,7 +80,7 @@ def _open_by_field(
 
 
 class _Shape(NamedTuple):
-    """Accessors for the commitments that an opening names, and for all others."""
+    """Accessors for the commitments that are present in and absent from an opening."""
 
     names: tuple[tuple[str, slice], ...]
     present: Callable[[Leaf], tuple[object, ...]]
@@ -87,7 +90,10 @@ class _Shape(NamedTuple):
 
 @lru_cache(maxsize=256)
 def _shape(names: tuple[str, ...]) -> _Shape | None:
-    """Return the shape of an opening with these names; None if one is unknown or out of order."""
+    """Return the accessors for these commitment names, or None if the fast path cannot be used.
+
+    The names must be known and in sorted order.
+    """
     if len(names) < 2 or not set(names) <= set(COMMITMENTS) or list(names) != sorted(names):
         return None
     others = [attribute for name, attribute in LEAF_FIELDS.items() if name not in names]

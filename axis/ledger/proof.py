@@ -1,4 +1,7 @@
-"""Proof files (C2SP tlog-proof): an entry's index, its inclusion proof and a checkpoint."""
+"""Parse and verify inclusion proof files (C2SP tlog-proof).
+
+A proof file contains the index of an entry, its inclusion proof and a checkpoint.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ _MAX_PATH: Final = 63
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Proof:
-    """A parsed proof; not verified."""
+    """A parsed inclusion proof file that has not been verified."""
 
     index: int
     path: tuple[bytes, ...]
@@ -38,7 +41,7 @@ def parse_proof(content: bytes) -> Proof:
     """Parse a proof file.
 
     Raises:
-        AxisError: ``ledger.proof-malformed``: not in the form of C2SP tlog-proof.
+        AxisError: ``ledger.proof-malformed``: the file is not in the C2SP tlog-proof format.
     """
     if len(content) > MAX_PROOF_BYTES:
         raise AxisError("ledger.proof-malformed", reason="too long")
@@ -70,8 +73,8 @@ def verify_proof(
 ) -> VerifiedCheckpoint:
     """Check that the entry with this leaf hash is in the log, under the signed checkpoint.
 
-    What the caller must still do: compare the entry with the claim that it should prove, and check
-    who cosigned the checkpoint.
+    The caller must still compare the entry with the claim that it is meant to prove, and check
+    which witnesses cosigned the checkpoint.
 
     Raises:
         AxisError: the checkpoint is invalid: see :func:`.verify_checkpoint`.

@@ -1,4 +1,4 @@
-"""Receipts: proof files that include the entry and the values of its commitments.
+"""Create and verify receipts, which are proof files that include the entry and its values.
 
 A receipt is a C2SP tlog-proof, so that independent tools can verify it from the entry to the signed
 root. Its extra data are canonical JSON: ``entry`` is the entry's exact text, ``open`` has salt and
@@ -63,10 +63,10 @@ def make_receipt(entry: LoggedEntry, path: Sequence[bytes], checkpoint: str) -> 
 def verify_receipt(
     content: bytes, log_key: VerifierKey, others: Iterable[VerifierKey] = ()
 ) -> VerifiedReceipt:
-    """Verify a receipt offline; only the log's key is needed.
+    """Verify a receipt offline, using only the log's public key.
 
-    What the caller must still do: compare ``values["body"]`` with the SHA-256 of the document at
-    hand, and decide how many cosigners are enough.
+    The caller must still compare ``values["body"]`` with the SHA-256 of the document, and decide
+    how many cosigners are required.
 
     Raises:
         AxisError: ``ledger.proof-malformed``: the file is not a receipt.
@@ -105,15 +105,15 @@ def verify_receipt(
 def verify_about(
     receipt: VerifiedReceipt, body: bytes, together: Iterable[VerifiedReceipt] = ()
 ) -> None:
-    """Check that a receipt refers to exactly these bytes.
+    """Verify that a receipt refers to the given package bytes.
 
     Only the entry of a submission contains the digest of the bytes; the others name the package, so
     they need the receipt of the submission in ``together``. The entry of a business status contains
     the digest of the status package; it matches both that package and the document.
 
     Raises:
-        AxisError: ``ledger.body-mismatch``: it refers to other bytes, or no given receipt contains
-            the digest.
+        AxisError: ``ledger.body-mismatch``: the receipt refers to other bytes, or no given receipt
+            contains the digest.
     """
     digest = f"sha256:{hashlib.sha256(body).hexdigest()}"
     own_digest = receipt.values.get("body")

@@ -1,4 +1,4 @@
-"""Verify rows of the ledger one by one, by deriving each column again.
+"""Verify individual ledger rows by recomputing each column.
 
 Every column follows from the entry's bytes, its index, or the values of its commitments, so every
 modified bit causes a contradiction. A row that was replaced as a whole, consistently, is found
@@ -18,7 +18,7 @@ from axis.ledger.opening import open_leaf
 
 
 class Wrong(StrEnum):
-    """The kinds of findings in rows, tiles and checkpoints."""
+    """The kinds of integrity failure in ledger rows, tiles and checkpoints."""
 
     MISSING = "missing"  #: the row is missing
     DOUBLED = "doubled"  #: there are several rows with this index
@@ -28,7 +28,7 @@ class Wrong(StrEnum):
     ENTRY_ID = "entry-id"  #: the column is not the id in the entry
     OPENING = "opening"  #: salt or values do not match the commitments
     PACKAGE_ID = "package-id"  #: the column does not match the committed value
-    DELIVERY_ID = "delivery-id"  #: likewise
+    DELIVERY_ID = "delivery-id"  #: the column does not match the committed value
     BODY = "body"  #: the stored package bytes differ from the accepted ones
     BODY_MISSING = "body-missing"  #: the package bytes are missing, although they were not purged
     TILE = "tile"  #: the published tile is not the signed one
@@ -37,20 +37,20 @@ class Wrong(StrEnum):
 
 
 class Finding(NamedTuple):
-    """A fault, and the index at which it was found."""
+    """An integrity failure in the ledger and the index at which it was found."""
 
     at: int  #: row index, or the size of a checkpoint
     wrong: Wrong
     until: int | None = None  #: if only a range is known: the index after its end
 
 
-#: A row as it is read for this: index; entry, package and delivery id as text; leaf, leaf hash,
-#: salt, opening. Values of a class for each would cost as much as the hashing.
+#: A ledger row as a tuple: index, entry id, package id, delivery id (ids as text), leaf, leaf hash,
+#: salt and opening. Creating an object for each row would cost as much as the hashing.
 PlainRow = tuple[int, str, str, str | None, bytes, bytes, bytes, bytes]
 
 
 def plain(row: LoggedEntry) -> PlainRow:
-    """Return an entry as input of :func:`examine_rows`; a missing log index becomes -1."""
+    """Convert a stored entry to the tuple used for row checks, with -1 for a missing index."""
     return (
         -1 if row.leaf_index is None else row.leaf_index,
         str(row.entry_id),
@@ -66,7 +66,7 @@ def plain(row: LoggedEntry) -> PlainRow:
 def examine_rows(
     rows: Iterable[PlainRow], start: int, stop: int
 ) -> tuple[list[Finding], list[bytes | None]]:
-    """Check the rows from index ``start`` to before ``stop`` individually.
+    """Verify each ledger row with an index in ``[start, stop)``.
 
     Returns:
         The findings by index, and the leaf hash for each index; None if there is no row.

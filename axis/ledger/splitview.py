@@ -32,15 +32,15 @@ class _File(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SplitView:
-    """A parsed split-view proof; not verified."""
+    """An unverified proof that a log signed two contradictory checkpoints."""
 
     a: str  #: the smaller signed checkpoint
-    b: str  #: signed note
+    b: str  #: the larger signed checkpoint
     root: bytes  #: root of the tree of ``b`` at the size of ``a``
     path: tuple[bytes, ...]  #: consistency proof from there to ``b``
 
     def encode(self) -> bytes:
-        """Return the proof as a file (JSON)."""
+        """Encode the proof as the content of a JSON file."""
         return encode_canonical(
             {
                 "kind": KIND,
@@ -53,7 +53,7 @@ class SplitView:
 
 
 def parse_split_view(content: bytes) -> SplitView:
-    """Parse a proof.
+    """Parse a split-view proof file.
 
     Raises:
         AxisError: ``ledger.proof-malformed``: the file is not a split-view proof.
@@ -82,8 +82,8 @@ def prove_split_view(a: str, b: str, nodes: Nodes, log_key: VerifierKey) -> Spli
         log_key: the log's key.
 
     Raises:
-        AxisError: one is not the log's.
-        AxisError: ``ledger.not-consistent``: ``nodes`` are not those of the larger one.
+        AxisError: a checkpoint is not signed by the log.
+        AxisError: ``ledger.not-consistent``: ``nodes`` do not belong to the larger tree.
     """
     signed = [(verify_checkpoint(note, log_key).checkpoint, note) for note in (a, b)]
     (smaller, a), (larger, b) = sorted(signed, key=_size)
@@ -106,7 +106,7 @@ def verify_split_view(proof: SplitView, log_key: VerifierKey) -> tuple[Checkpoin
     """Verify a split-view proof, and return the two contradictory checkpoints.
 
     Raises:
-        AxisError: one is not the log's.
+        AxisError: a checkpoint is not signed by the log.
         AxisError: ``ledger.not-consistent``: the consistency proof is invalid.
         AxisError: ``ledger.split-view-unproven``: the checkpoints do not contradict each other.
     """

@@ -1,4 +1,4 @@
-"""Verify an exported log without the database: every entry and tile, up to the signed root.
+"""Verify all entries and tiles of an exported log against its signed root, offline.
 
 Auditors run this on a folder of tiles. It reports each wrong file, and also each wrong entry if the
 tiles can still be trusted.
@@ -26,7 +26,7 @@ class WrongFile(NamedTuple):
 def examine_tiles(
     tiles: Tiles, checkpoint: Checkpoint, progress: Callable[[int], None] = lambda done: None
 ) -> Iterator[WrongFile]:
-    """Yield every wrong file; none if the export is complete and matches the checkpoint."""
+    """Yield each file of a ledger export that is missing or does not match the checkpoint."""
     size = checkpoint.size
     if size == 0:
         return
@@ -36,21 +36,21 @@ def examine_tiles(
     for number in range(-(-size // WIDTH)):
         width = min(size - number * WIDTH, WIDTH)
         hashes = _hashes_of_bundle(tiles, Tile(None, number, width))
-        believed = trusted.hashes(0, number)
+        trusted_hashes = trusted.hashes(0, number)
         if hashes is None:
             yield WrongFile(Tile(None, number, width).path)
-        elif believed is not None:
-            for place, (ours, due) in enumerate(zip(hashes, believed, strict=True)):
-                if ours != due:
+        elif trusted_hashes is not None:
+            for place, (actual, expected) in enumerate(zip(hashes, trusted_hashes, strict=True)):
+                if actual != expected:
                     yield WrongFile(Tile(None, number, width).path, number * WIDTH + place)
         elif width == WIDTH:
-            due_root = trusted.root_of_tile(number)
-            if due_root is not None and levels_of(hashes)[-1][0] != due_root:
+            expected_root = trusted.root_of_tile(number)
+            if expected_root is not None and levels_of(hashes)[-1][0] != expected_root:
                 yield WrongFile(Tile(None, number, width).path)
         # Continue upwards with the correct hashes: from the tile if trusted, else from the entries.
-        rows[0].append(_root_or_empty(believed or hashes, width))
+        rows[0].append(_root_or_empty(trusted_hashes or hashes, width))
         progress(number * WIDTH + width)
-        if not is_published(tiles, Tile(0, number, width), believed or hashes):
+        if not is_published(tiles, Tile(0, number, width), trusted_hashes or hashes):
             yield WrongFile(Tile(0, number, width).path)
     # 2. The upper tiles, each from the hashes below it.
     yield from _examine_upper(tiles, size, rows[0])
@@ -66,10 +66,10 @@ def _examine_upper(tiles: Tiles, size: int, below: list[bytes]) -> Iterator[Wron
         above = []
         for number in range(-(-count // WIDTH)):
             width = min(count - number * WIDTH, WIDTH)
-            due = below[number * WIDTH : number * WIDTH + width]
-            if not is_published(tiles, Tile(level, number, width), due):
+            expected = below[number * WIDTH : number * WIDTH + width]
+            if not is_published(tiles, Tile(level, number, width), expected):
                 yield WrongFile(Tile(level, number, width).path)
-            above.append(_root_or_empty(due, width))
+            above.append(_root_or_empty(expected, width))
         below, level = above, level + 1
 
 

@@ -1,4 +1,4 @@
-"""The tile format of a log (C2SP tlog-tiles): paths, content, and which tiles are new.
+"""Implement the paths and contents of log tiles (C2SP tlog-tiles).
 
 A tile contains up to 256 hashes of one level: tile ``n`` of level ``l`` has the nodes at tree level
 ``8 * l`` from ``256 * n`` on. Full tiles never change, and partial ones have their width in the
@@ -22,7 +22,7 @@ _LENGTH_BYTES: Final = 2
 
 
 class Tile(NamedTuple):
-    """The name of a tile, or of an entry bundle where ``level`` is None."""
+    """The coordinates of a tile, or of an entry bundle if ``level`` is None."""
 
     level: int | None
     number: int  #: its index within the level
@@ -107,9 +107,10 @@ def is_published(tiles: Tiles, tile: Tile, hashes: Sequence[bytes | None] | None
 
 
 class TileNodes:
-    """Reads the nodes of a tree of ``size`` leaves from its tiles (a ``Nodes`` of merkle.py).
+    """A reader of Merkle tree node hashes from the tiles of a log with ``size`` leaves.
 
-    Up to ``kept`` tiles are cached; a proof needs about two tiles per level.
+    It implements ``Nodes`` of merkle.py. Up to ``kept`` tiles are cached; a proof needs about two
+    tiles per level.
     """
 
     def __init__(self, tiles: Tiles, size: int, *, kept: int = 512) -> None:
@@ -117,7 +118,7 @@ class TileNodes:
         self._levels = lru_cache(maxsize=kept)(partial(_levels_of_tile, tiles))
 
     def at(self, size: int) -> TileNodes:
-        """Return the nodes of the same log at another size; both use one cache."""
+        """Return a reader for the same log at another size, sharing the tile cache."""
         other = copy(self)
         other.size = size
         return other

@@ -1,4 +1,4 @@
-"""Time stamps for checkpoints (RFC 3161): an external authority certifies when one existed.
+"""Request and verify RFC 3161 timestamps, which certify when a checkpoint existed.
 
 The time stamp covers the signed note exactly as stored in the database, so that ``openssl ts
 -verify -data checkpoint -in token.tsr`` checks it too. One time stamp covers every entry under the
@@ -25,14 +25,14 @@ from axis.errors import AxisError
 
 
 class StampRequest(NamedTuple):
-    """A request, and the nonce that the response must repeat."""
+    """An RFC 3161 timestamp request and the nonce that the response must repeat."""
 
     body: bytes  #: TimeStampReq, DER
     nonce: int | None
 
 
 class _AttributeOverlay:
-    """A view of an immutable object of the library in which some attributes are replaced."""
+    """A view of an immutable library object with some attributes replaced."""
 
     def __init__(self, original: object, **replaced: object) -> None:
         self._original = original
@@ -43,7 +43,7 @@ class _AttributeOverlay:
 
 
 def make_request(content: bytes) -> StampRequest:
-    """Return the request for a time stamp over bytes (SHA-256, with the certificate)."""
+    """Build a timestamp request over the SHA-256 of some bytes, asking for the certificate."""
     request = (
         TimestampRequestBuilder()
         .data(content)
@@ -63,7 +63,7 @@ def verify_token(
     nonce: int | None = None,
     repair: Callable[[bytes], bytes] = bytes,
 ) -> datetime:
-    """Verify a response, and return the time that it certifies for these bytes.
+    """Verify a timestamp response and return the time that it certifies for the content.
 
     Args:
         token: TimeStampResp, DER.
@@ -75,8 +75,8 @@ def verify_token(
             the path with the original bytes.
 
     Raises:
-        AxisError: ``ledger.timestamp``: it was not granted, covers other bytes, or is not by a
-            trusted authority.
+        AxisError: ``ledger.timestamp``: the timestamp was not granted, covers other bytes, or is
+            not from a trusted authority.
     """
     builder = VerifierBuilder(roots=list(roots), nonce=nonce)
     try:

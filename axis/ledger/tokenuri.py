@@ -20,10 +20,10 @@ _KNOWN: Final = frozenset((*_NEEDED, "type"))
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TokenUri:
-    """One private key in one token."""
+    """The location of a private key in a PKCS#11 token."""
 
     module: Path  #: the library that accesses the token
-    token: str  #: its label
+    token: str  #: label of the token
     label: str  #: label of the key
     pin_file: Path  #: the file with the PIN
 

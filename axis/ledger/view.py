@@ -18,31 +18,31 @@ from axis.ledger.note import VerifierKey
 def accept(
     last: str | None, new: str, proof: Sequence[bytes], log_key: VerifierKey
 ) -> VerifiedCheckpoint:
-    """Verify that the new checkpoint extends the last one, and return it; store it from now on.
+    """Verify that a new checkpoint extends the previous one, and return it for storing.
 
     Args:
         last: the stored signed note; None for the first checkpoint, which is accepted without
             proof.
         new: the new signed note.
-        proof: consistency proof from the last to the new.
+        proof: the consistency proof from the previous checkpoint to the new one.
         log_key: the log's key.
 
     Raises:
-        AxisError: it is not the log's.
-        AxisError: ``ledger.split-view``: same size, different root: both notes together prove the
-            fault; keep them.
-        RollbackSeenError: the new one is smaller.
+        AxisError: a checkpoint is not signed by the log.
+        AxisError: ``ledger.split-view``: the size is the same but the root differs. Keep both
+            notes, because together they prove the fault.
+        RollbackSeenError: the new tree is smaller.
         AxisError: ``ledger.not-consistent``: the proof does not show that the log was only
             extended.
     """
     offered = verify_checkpoint(new, log_key)
-    grown = offered.checkpoint
+    current = offered.checkpoint
     if last is None:
         return offered
-    kept = verify_checkpoint(last, log_key).checkpoint
-    if grown.size == kept.size and grown.root != kept.root:
-        raise AxisError("ledger.split-view", size=kept.size, a=kept.root.hex(), b=grown.root.hex())
-    if grown.size < kept.size:
-        raise RollbackSeenError(expected=kept.size, got=grown.size)
-    verify_consistency(kept.size, grown.size, proof, kept.root, grown.root)
+    previous = verify_checkpoint(last, log_key).checkpoint
+    if current.size == previous.size and current.root != previous.root:
+        raise AxisError("ledger.split-view", size=previous.size, a=previous.root.hex(), b=current.root.hex())
+    if current.size < previous.size:
+        raise RollbackSeenError(expected=previous.size, got=current.size)
+    verify_consistency(previous.size, current.size, proof, previous.root, current.root)
     return offered

@@ -1,1 +1,1 @@
-"""Verify signatures, certificate paths, revocation, and who may sign for an office."""
+"""Verify signatures, certificate paths, revocation and the authority to sign for offices."""

@@ -35,7 +35,7 @@ class Family(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Method:
-    """A signature method."""
+    """A signature method, consisting of a key family and a hash algorithm."""
 
     family: Family
     hash: hashes.HashAlgorithm | None  #: None for Ed25519, which has a built-in digest
@@ -78,7 +78,10 @@ _CURVES: Final = ("secp256r1", "secp384r1")
 
 
 def digest(name: str, parts: Iterable[bytes | memoryview]) -> bytes:
-    """Return the digest of the parts in order; ``name`` is a value of :data:`DIGESTS`."""
+    """Return the digest of a sequence of byte chunks.
+
+    ``name`` is a value of :data:`DIGESTS`.
+    """
     hasher = hashlib.new(name, usedforsecurity=True)
     for part in parts:
         hasher.update(part)
@@ -86,7 +89,7 @@ def digest(name: str, parts: Iterable[bytes | memoryview]) -> bytes:
 
 
 def describe_key(key: object) -> str:
-    """Describe a key for people: ``RSA 2048``, ``P-256``, ``Ed25519``."""
+    """Return a display name for a key type, such as ``RSA 2048``, ``P-256`` or ``Ed25519``."""
     match key:
         case rsa.RSAPublicKey():
             return f"RSA {key.key_size}"
@@ -115,7 +118,7 @@ def is_strong(key: object) -> bool:
 
 
 def fits(method: Method, key: PublicKey) -> bool:
-    """Return whether a key is of the kind that the method needs."""
+    """Return whether a key has the type that a signature method requires."""
     match method.family:
         case Family.RSA | Family.RSA_PSS:
             return isinstance(key, rsa.RSAPublicKey)

@@ -1,4 +1,4 @@
-"""The report about one attachment, as every interface shows it, and its wording."""
+"""Define the attachment report that all interfaces show, and format it as text."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class AttachmentReport(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def label(self) -> str:
-        """The name to show to people."""
+        """The display name of the attachment."""
         return self.name or f"cid:{self.content_id}"
 
     def with_results(
@@ -87,7 +87,7 @@ class AttachmentReport(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def translate_status(status: str, lang: Lang) -> str:
-    """Return a signature status in a language."""
+    """Translate a signature status into the given language."""
     return _WORDS.get(status, (status, status))[lang == "vi"]
 
 
@@ -122,7 +122,7 @@ def describe_signature(signature: PdfSignature, lang: Lang) -> str:
 
 
 def describe_report(report: AttachmentReport, lang: Lang) -> list[str]:
-    """Return the lines about an attachment: warning, status, and one for each signature."""
+    """Format an attachment report as lines for its warning, status and each signature."""
     lines = [warning.text(lang)] if (warning := report.explain_finding()) else []
     if (status := describe_status(report, lang)) is not None:
         lines.append(f"{report.label}: {status}")

@@ -23,7 +23,7 @@ from axis.trust.names import NormalName, normal
 
 
 class AuthorityIndex:
-    """The anchors and intermediates of one :class:`~axis.trust.material.Material`, by subject."""
+    """An index of trust anchors and intermediate certificates by subject."""
 
     def __init__(self, material: Material) -> None:
         self._unreadable: dict[NormalName, NoPathError] = {}
@@ -31,13 +31,13 @@ class AuthorityIndex:
         installed = [*self._read_links(material.intermediates), *self.anchors]
         self._installed = frozenset(link.fingerprint for link in installed)
         self._legacy = _find_legacy(installed, material.legacy_pins)
-        between = self._read_links(dict.fromkeys((*material.intermediates, *material.carried)))
+        intermediates = self._read_links(dict.fromkeys((*material.intermediates, *material.carried)))
         self._intermediates: dict[NormalName, list[Link]] = {}
-        for link in between:
+        for link in intermediates:
             self._intermediates.setdefault(link.subject, []).append(link)
 
     def list_intermediates(self, subject: NormalName) -> Sequence[Link]:
-        """Return the installed and the carried intermediates that have this subject."""
+        """Return the installed and document-supplied intermediates with the given subject."""
         return self._intermediates.get(subject, ())
 
     def list_named(self, subject: NormalName) -> list[Link]:
@@ -46,7 +46,7 @@ class AuthorityIndex:
         return [*anchors, *self.list_intermediates(subject)]
 
     def is_legacy(self, link: Link) -> bool:
-        """Return whether a certificate is that of a legacy authority."""
+        """Return whether a certificate belongs to a legacy authority that may use SHA-1."""
         return link.fingerprint in self._legacy
 
     def has_issued(self, issuer: Link, link: Link) -> bool:
@@ -57,7 +57,7 @@ class AuthorityIndex:
         return is_issued_by(link, issuer, allow_sha1=sha1)
 
     def has_signed_crl(self, signer: Link, crl: x509.CertificateRevocationList) -> bool:
-        """Return whether a certificate may sign CRLs and signed this one."""
+        """Return whether a certificate may sign CRLs and has signed the given CRL."""
         return signer.may_sign_crls and is_signed_by(
             crl, signer.key, allow_sha1=self.is_legacy(signer)
         )
@@ -68,7 +68,7 @@ class AuthorityIndex:
         return next((issuer for issuer in named if self.has_issued(issuer, link)), None)
 
     def list_chain(self, link: Link) -> list[Link]:
-        """Return a certificate and its issuers up to an anchor, which is left out.
+        """Return a certificate and its issuers up to, but excluding, the trust anchor.
 
         Only names and signatures are checked. The list is empty if no anchor is reached.
         """
@@ -83,7 +83,7 @@ class AuthorityIndex:
         return []
 
     def knows_signer(self, crl: x509.CertificateRevocationList) -> bool:
-        """Return whether one of these authorities signed a CRL; its path is not validated."""
+        """Return whether an indexed authority signed a CRL, without validating its path."""
         try:
             named = self.list_named(normal(crl.issuer))
         except ValueError:
@@ -91,7 +91,7 @@ class AuthorityIndex:
         return any(self.has_signed_crl(signer, crl) for signer in named)
 
     def explain_missing_issuer(self, link: Link) -> AxisError:
-        """Return the error that says why no authority continues the path from a certificate."""
+        """Return the error that explains why no issuer was found for a certificate."""
         issuer = issuer_of(link.certificate)
         named = [] if link.is_self_issued else self.list_named(link.issuer)
         weak = next((candidate for candidate in named if candidate.key is None), None)
@@ -111,7 +111,7 @@ class AuthorityIndex:
         return NoPathError(problem=problem, subject=link.name, issuer=issuer, reason=reason)
 
     def _read_links(self, certificates: Iterable[x509.Certificate]) -> list[Link]:
-        """Parse certificates, and remember why the others cannot be parsed."""
+        """Parse certificates, recording the error for each one that cannot be parsed."""
         links = []
         for certificate in certificates:
             try:

@@ -1,4 +1,4 @@
-"""Exclusive C14N of a tree without its signature (XML Signature §6.6.4).
+"""Compute the exclusive C14N of a tree without its signature (XML Signature §6.6.4).
 
 The enveloped-signature transform removes one element from the digested content. Here it is cut out
 of the canonical bytes instead of the tree. That is equivalent, because exclusive C14N without a
@@ -22,7 +22,7 @@ def canonical(element: etree._Element) -> bytes:
 def without_signature(
     element: etree._Element, signature: etree._Element
 ) -> tuple[memoryview, memoryview]:
-    """Return the parts before and after the signature in the canonical form of ``element``.
+    """Canonicalise an element and return the bytes before and after its signature.
 
     Raises:
         AxisError: ``signature.more-than-one``, as for :func:`cut_out`.
@@ -33,7 +33,7 @@ def without_signature(
 def cut_out(
     whole: bytes, element: etree._Element, signature: etree._Element
 ) -> tuple[memoryview, memoryview]:
-    """Return the parts of a canonical form of ``element`` before and after the signature.
+    """Return the bytes before and after the signature in an element's canonical form.
 
     ``signature`` must be a descendant of ``element``, and the only one with its name and namespace.
 
@@ -41,9 +41,9 @@ def cut_out(
         AxisError: ``signature.more-than-one``: another element has the same prefixed name.
     """
     name = etree.QName(signature).localname
-    alike = sum(candidate.prefix == signature.prefix for candidate in element.iter(f"{{*}}{name}"))
-    if alike != 1:
-        raise AxisError("signature.more-than-one", got=alike - 1)
+    same_prefix_count = sum(candidate.prefix == signature.prefix for candidate in element.iter(f"{{*}}{name}"))
+    if same_prefix_count != 1:
+        raise AxisError("signature.more-than-one", got=same_prefix_count - 1)
     tag = (f"{signature.prefix}:{name}" if signature.prefix else name).encode()
     # The declaration of its namespace follows the name, unless an ancestor uses that namespace.
     start = whole.find(b"<" + tag + b" ")

@@ -23,8 +23,8 @@ from axis.trust.extensions import read_extensions
 from axis.trust.names import hide_identity_numbers
 from axis.trust.pem import name_of, read_blocks
 
-DER_BYTES: Final = 16_384  #: most bytes of a certificate
-#: Parts of a PEM file that hold certificates; DER and base64 alone have no label.
+DER_BYTES: Final = 16_384  #: maximum size of a certificate
+#: The labels of PEM blocks that contain certificates. Plain DER and base64 have no label.
 _LABELS: Final = frozenset(
     {"", "CERTIFICATE", "TRUSTED CERTIFICATE", "X509 CERTIFICATE", "PKCS7", "CMS"}
 )
@@ -42,12 +42,12 @@ class Certificate:
 
     @property
     def subject(self) -> str:
-        """The subject for people (RFC 4514); never used for decisions."""
+        """The subject for display (RFC 4514), which is never used for decisions."""
         return subject_of(self.x509)
 
     @property
     def issuer(self) -> str:
-        """The issuer for people (RFC 4514); never used for decisions."""
+        """The issuer for display (RFC 4514), which is never used for decisions."""
         return issuer_of(self.x509)
 
     @property
@@ -57,18 +57,18 @@ class Certificate:
 
     @property
     def not_before(self) -> datetime:
-        """The first instant of its validity."""
+        """The start of the certificate's validity period."""
         return self.x509.not_valid_before_utc
 
     @property
     def not_after(self) -> datetime:
-        """The last instant of its validity."""
+        """The inclusive end of the certificate's validity period."""
         return self.x509.not_valid_after_utc
 
 
 @lru_cache(maxsize=8192)
 def read_der(der: bytes) -> Certificate:
-    """Parse a certificate; the result is cached by its bytes.
+    """Parse a DER certificate, caching the result by its bytes.
 
     Raises:
         AxisError: ``certificate.unreadable``: the bytes are not a certificate.
@@ -115,7 +115,7 @@ def issuer_of(signed: x509.Certificate | x509.CertificateRevocationList) -> str:
 
 
 def holder_of(subject: str) -> str:
-    """Return the common name in a distinguished name (RFC 4514), or the whole text without one."""
+    """Return the common name of an RFC 4514 name, or the whole name if it has none."""
     try:
         names = x509.Name.from_rfc4514_string(subject).get_attributes_for_oid(
             x509.NameOID.COMMON_NAME
@@ -126,7 +126,9 @@ def holder_of(subject: str) -> str:
 
 
 def read_all(data: bytes, *, source: str, password: bytes | None = None) -> list[x509.Certificate]:
-    """Return the certificates of a PEM, DER, P7B or P12 file; of a P12, the owner's comes first.
+    """Return all certificates of a PEM, DER, P7B or P12 file.
+
+    For a P12 file, the owner's certificate comes first.
 
     Raises:
         AxisError: ``certificate.unreadable``: the data has none of these formats, or contains no
@@ -154,7 +156,7 @@ def read_all(data: bytes, *, source: str, password: bytes | None = None) -> list
 
 
 def _no_certificate(data: bytes, source: str, reason: str) -> AxisError:
-    """Return the error for a file without a certificate, which says what it is if that is known."""
+    """Return the error for a file without a certificate, naming the file's type if known."""
     kind = name_of(data)
     is_known = kind is not None and kind not in _LABELS
     exact = "certificate.other-file" if is_known else "certificate.damaged"
@@ -164,7 +166,7 @@ def _no_certificate(data: bytes, source: str, reason: str) -> AxisError:
 
 
 def _read_block(der: bytes) -> list[x509.Certificate]:
-    """Return the certificates of a block; Windows gives P7B the label of a certificate too."""
+    """Parse a block as a certificate or as P7B, which Windows also labels as a certificate."""
     try:
         return [x509.load_der_x509_certificate(der)]
     except ValueError as error:
@@ -189,7 +191,7 @@ def load_certificate(path: Path, *, password: bytes | None = None) -> Certificat
 
 
 def read_one(data: bytes, *, source: str, password: bytes | None = None) -> Certificate:
-    """Return the end-entity certificate of a file, ignoring those of authorities.
+    """Return the end-entity certificate of a file, ignoring CA certificates.
 
     Raises:
         AxisError: ``certificate.unreadable``: there is not exactly one end-entity certificate.
@@ -212,7 +214,7 @@ def read_one(data: bytes, *, source: str, password: bytes | None = None) -> Cert
 def read_each(
     data: bytes, *, source: str, password: bytes | None = None
 ) -> list[Certificate | AxisError]:
-    """Return all end-entity certificates of a file, with an error for each that cannot be used.
+    """Return all end-entity certificates of a file, with an error for each unusable one.
 
     In a PEM file, one damaged certificate does not hide the others.
     """

@@ -1,4 +1,4 @@
-"""Check name constraints (RFC 5280 §4.2.1.10, §6.1.3 b–c): the names an authority may certify."""
+"""Check the name constraints of a certificate path (RFC 5280 §4.2.1.10, §6.1.3 b–c)."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ class NameConstraintState:
                 if any(_matches(kind, value, excluded) for excluded in self._excluded):
                     return f"the name {_shown(value)} is excluded"
                 for permitted in self._permitted:
-                    alike = [subtree for subtree in permitted if type(subtree) is kind]
-                    if alike and not any(_matches(kind, value, subtree) for subtree in alike):
+                    same_type = [subtree for subtree in permitted if type(subtree) is kind]
+                    if same_type and not any(_matches(kind, value, subtree) for subtree in same_type):
                         return f"the name {_shown(value)} is not permitted"
         except UnknownConstraintError as error:
             return f"a constraint cannot be judged: {error}"
@@ -63,7 +63,7 @@ def _matches(kind: type, value: Any, constraint: x509.GeneralName) -> bool:
     """Return whether a name matches a constraint.
 
     Raises:
-        UnknownConstraintError: both have the same kind, which is not supported.
+        UnknownConstraintError: the name and the constraint have the same, unsupported type.
     """
     if type(constraint) is not kind:
         return False

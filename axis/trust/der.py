@@ -9,7 +9,7 @@ _OBJECT_IDENTIFIER: Final = b"\x06"
 
 
 def split_elements(data: bytes) -> list[bytes]:
-    """Return the consecutive elements of ``data``, each with its tag and length.
+    """Split DER data into its consecutive elements, each with its tag and length.
 
     Raises:
         ValueError: an element is truncated or has an invalid length.
@@ -23,18 +23,18 @@ def split_elements(data: bytes) -> list[bytes]:
 
 
 def read_content(element: bytes) -> bytes:
-    """Return an element without its tag and length."""
+    """Return the content of a DER element without its tag and length."""
     start, end = _find_content(element, 0)
     return element[start:end]
 
 
 def read_children(element: bytes) -> list[bytes]:
-    """Return the elements inside a constructed element."""
+    """Return the children of a constructed DER element."""
     return split_elements(read_content(element))
 
 
 def encode_element(tag: int, *children: bytes) -> bytes:
-    """Return the element that has this tag and contains these encoded children."""
+    """Encode a DER element from a tag and already encoded children."""
     content = b"".join(children)
     if len(content) < 0x80:
         return bytes([tag, len(content)]) + content
@@ -64,7 +64,7 @@ def read_oid(element: bytes) -> str:
 
 
 def _find_content(data: bytes, at: int) -> tuple[int, int]:
-    """Return the start and the end of the content of the element at an offset."""
+    """Return the start and end offsets of the content of the DER element at an offset."""
     if len(data) < at + 2:
         raise ValueError("truncated")
     start, size = at + 2, data[at + 1]

@@ -1,4 +1,4 @@
-"""Errors of signatures, certificates, revocation data, and the keys of this axis."""
+"""Exception classes for signatures, certificates, revocation data and signing keys."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ class NoPathError(AxisError):
 
 
 class NotForOfficeError(AxisError):
-    """The certificate does not speak for the office that is named as sender."""
+    """The certificate is not authorised to sign for the sending office."""
 
     code = "certificate.not-for-office"
 
 
 class TokenUnavailableError(AxisError):
-    """The token that holds the signing key does not answer."""
+    """The hardware token that holds the signing key does not respond."""
 
     code = "key.token-unavailable"

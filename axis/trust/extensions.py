@@ -94,7 +94,7 @@ def strip_malformed_extensions(der: bytes) -> bytes:
 
 
 def _list_encoded(der: bytes) -> list[bytes]:
-    """Return the encoded extensions of a certificate or CRL that has some."""
+    """Return the encoded extensions of a certificate or CRL, which must have at least one."""
     tagged = read_children(read_children(der)[0])[-1]
     return read_children(read_children(tagged)[0])
 

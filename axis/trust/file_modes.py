@@ -1,4 +1,4 @@
-"""Who may open a file: its owner alone, or others too."""
+"""Check and restrict the access permissions of files and folders."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ _HAS_MODES: Final = find_spec("pwd") is not None
 
 
 def others_may_open(mode: int) -> bool:
-    """Return whether a file's mode lets its group or others read, write or run it."""
+    """Return whether a file mode grants any permission to the group or other users."""
     return _HAS_MODES and bool(mode & 0o077)
 
 
 def close_to_others(path: Path) -> None:
-    """Take the rights of its group and of others from a file or folder, if it is there and ours."""
+    """Remove all group and other permissions from a path, if it exists and we own it."""
     with suppress(FileNotFoundError, PermissionError):
         mode = stat.S_IMODE(path.stat().st_mode)
         if others_may_open(mode):
@@ -26,7 +26,7 @@ def close_to_others(path: Path) -> None:
 
 
 def close_to_all_but_group(folder: Path) -> None:
-    """Take the rights of others from a folder of ours, unless somebody lets them write there."""
+    """Remove other users' permissions from a folder that we own, unless it is world-writable."""
     with suppress(PermissionError):
         mode = stat.S_IMODE(folder.stat().st_mode)
         if _HAS_MODES and mode & 0o007 and not mode & 0o002:

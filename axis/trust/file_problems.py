@@ -1,4 +1,4 @@
-"""Find the files in the trust folders that cannot be used, and say why."""
+"""Find and explain the unusable files in the trust folders."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ def find_file_problems(loaded: LoadedFolders, *, now: datetime) -> Iterator[Axis
 
     The freshness of revocation data is not checked.
     """
-    judge = PathJudge(loaded.material)
+    validator = PathJudge(loaded.material)
     for file in loaded.files:
         if file.error is not None:
             yield _name_file("certificate.file-unreadable", file.path, error_of(file.error))
-        for cause in _find_causes(file, judge, now):
+        for cause in _find_causes(file, validator, now):
             yield _name_file("certificate.file-unusable", file.path, cause)
 
 
@@ -36,36 +36,36 @@ def _name_file(code: str, path: Path, cause: AxisError) -> AxisError:
     return AxisError(code, path=str(path), **cause.describe_cause())
 
 
-def _find_causes(file: TrustFile, judge: PathJudge, now: datetime) -> Iterator[AxisError]:
+def _find_causes(file: TrustFile, validator: PathJudge, now: datetime) -> Iterator[AxisError]:
     for certificate in file.certificates:
         try:
-            _check_authority(certificate, judge, now)
+            _check_authority(certificate, validator, now)
         except AxisError as error:
             yield error
     for crl in file.crls:
         if not is_supported(crl):
             yield AxisError("certificate.list-unsupported")
-        elif not judge.authorities.knows_signer(crl):
+        elif not validator.authorities.knows_signer(crl):
             yield AxisError("certificate.list-signer-unknown")
     is_loaded = file.certificates or file.crls or file.answers or file.error
     if not is_loaded and _contains_material(file.path):
         yield AxisError("certificate.file-ignored")
 
 
-def _check_authority(certificate: x509.Certificate, judge: PathJudge, now: datetime) -> None:
+def _check_authority(certificate: x509.Certificate, validator: PathJudge, now: datetime) -> None:
     link = link_of(certificate)
     check_link(link, now)
-    if certificate in judge.material.anchors:
+    if certificate in validator.material.anchors:
         return
     if not link.is_authority and not (link.usage and link.usage.crl_sign):
         raise AxisError("certificate.not-authority", subject=link.name)
-    judge.find(link, now, PathRules(for_documents=False, check_revocation=False))
+    validator.find(link, now, PathRules(for_documents=False, check_revocation=False))
 
 
 def _contains_material(path: Path) -> bool:
     """Return whether a file that was not loaded has a certificate, a CRL or an OCSP response."""
     if path.name.startswith(".") or path.suffix == ".part":
-        return False  # it is being written
+        return False  # the file is still being written
     for read in (read_all, read_crl, read_answers):
         with suppress(AxisError):
             read(read_trust_file(path), source=str(path))

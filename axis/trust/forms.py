@@ -25,14 +25,14 @@ _VALUE: Final = re.compile(
     rb"<((?:[\w.-]+:)?(?:DigestValue|SignatureValue|X509Certificate))>([^<]*)"
 )
 _URI: Final = re.compile(rb' URI="([^"]*)"')
-_FORMS: Final = 256  #: most forms in the cache
+_FORMS: Final = 256  #: maximum number of cached forms
 _FORM_BYTES: Final = 16 * 1024  #: bytes above which a form is not cached
 _VALUE_BYTES: Final = 16_384
 
 
 @dataclass(frozen=True, slots=True)
 class _Form:
-    """The properties that all signatures of one form share."""
+    """The cached properties that all XML signatures with the same structure share."""
 
     shape: Shape
     algorithm: str
@@ -45,7 +45,9 @@ _KNOWN: Final[dict[bytes, _Form]] = {}
 
 
 def claim_of(root: etree._Element) -> Claim:
-    """Return the claim of the package's signature, like :func:`axis.trust.profile.check_profile`.
+    """Parse a package's signature and check it against the profile, using a structure cache.
+
+    The result is the same as that of :func:`axis.trust.profile.check_profile`.
 
     Raises:
         AxisError: as raised by :func:`axis.trust.profile.check_profile`.
@@ -72,13 +74,13 @@ def claim_of(root: etree._Element) -> Claim:
 
 
 def _split_form(written: bytes) -> tuple[bytes, list[bytes]]:
-    """Split a canonical signature into its form and its values, in order."""
+    """Split a canonical signature into its structure and its list of values."""
     pieces = _VALUE.split(written)
     return b"\0".join(pieces[0::3] + pieces[1::3]), pieces[2::3]
 
 
 def _is_ordered(form: bytes, values: list[bytes], claim: Claim) -> bool:
-    """Return whether the values match the claim, with the content's digest first."""
+    """Return whether the values match the parsed signature, with the content digest first."""
     uris = _URI.findall(form)
     return (
         len(values) == 3 + len(claim.attachments)
@@ -94,7 +96,7 @@ def _read(
     envelope: etree._Element,
     signature: etree._Element,
 ) -> Claim | None:
-    """Return the claim of a signature of a known form; None if its values are invalid."""
+    """Parse a signature with a cached structure, or return None if its values are invalid."""
     decoded = [_decoded(value) for value in values]
     digests, value, certificate = decoded[:-2], decoded[-2], decoded[-1]
     if value is None or certificate is None or len(value) > 1024:

@@ -27,11 +27,13 @@ PrivateKey: TypeAlias = rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey | ed25519
 
 
 def load_key(path: Path, *, password: bytes | None = None) -> PrivateKey:
-    """Return the private key of a PEM or P12 file; call this once: checking an RSA key is slow.
+    """Load the private key from a PEM or P12 file.
+
+    Call this only once per key, because checking an RSA key is slow.
 
     Raises:
         AxisError: ``key.permissions``: the group or others may read the file.
-        AxisError: ``key.unreadable``: it is not a key, or of a kind that is not allowed.
+        AxisError: ``key.unreadable``: the file has no key, or the key type is not allowed.
     """
     try:
         mode = stat.S_IMODE(path.stat().st_mode)
@@ -62,7 +64,7 @@ def _read_key(data: bytes, password: bytes | None) -> object:
     except TypeError:
         if password is None:
             raise
-        return load(content, None)  # it needs no password
+        return load(content, None)  # the key is not encrypted
     except ValueError:
         if text is not None:
             raise
@@ -70,7 +72,7 @@ def _read_key(data: bytes, password: bytes | None) -> object:
 
 
 def _no_key(path: Path, reason: str) -> AxisError:
-    """Return the error for a file without a key that can be opened."""
+    """Return the error for a file from which no private key can be loaded."""
     kind = name_of(read_file(path))
     if "password" in reason.lower() and "PRIVATE KEY" in (kind or "PRIVATE KEY"):
         exact = "key.password"
@@ -80,7 +82,7 @@ def _no_key(path: Path, reason: str) -> AxisError:
 
 
 def has_certificate(path: Path) -> bool:
-    """Return whether a file with a key has its certificate too: a P12 file, or a PEM file."""
+    """Return whether a P12 or PEM key file also contains a certificate."""
     data = read_file(path)
     return data[:1] == b"\x30" or b"BEGIN CERTIFICATE-" in data
 
@@ -97,7 +99,7 @@ def write_key(path: Path, key: PrivateKey) -> None:
         try:
             path.write_bytes(pem)
         except OSError:
-            path.unlink()  # half a key would block the next attempt
+            path.unlink()  # a partial file would block the next attempt
             raise
     except FileExistsError as error:
         reason = "it exists already and is not overwritten"

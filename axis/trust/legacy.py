@@ -146,7 +146,7 @@ def _is_certificate(element: etree._Element) -> bool:
 
 
 def unsigned() -> VerifiedSignature:
-    """Return the signature value for an unsigned package: weak, and without a certificate."""
+    """Return the weak, certificate-less signature result for an unsigned package."""
     return VerifiedSignature(
         shape=Shape.WHOLE,
         algorithm="",
@@ -158,7 +158,10 @@ def unsigned() -> VerifiedSignature:
 
 
 def _find(root: etree._Element) -> etree._Element:
-    """Return the one signature in the one header, in either namespace; comments are refused."""
+    """Return the single signature in the envelope header, in either namespace.
+
+    Documents with XML comments are refused.
+    """
     refuse_foreign_nodes(root)
     headers = root.findall(f"{ENVELOPE}/{HEADER}")
     if len(headers) != 1 or sum(1 for _ in root.iter(ENVELOPE, HEADER)) != 2:
@@ -185,7 +188,10 @@ def _canonicalization(element: etree._Element) -> bool:
 
 
 def _transforms(reference: etree._Element, namespace: str) -> bool:
-    """Return whether the canonicalization is exclusive; the default is C14N 1.0, which is not."""
+    """Check a reference's transforms and return whether they use exclusive C14N.
+
+    The default is C14N 1.0, which is inclusive.
+    """
     transforms = list(reference.iterfind(f"{{{namespace}}}Transforms/{{{namespace}}}Transform"))
     uris = [transform.get("Algorithm", "") for transform in transforms]
     plain = all(len(transform) == 0 for transform in transforms)

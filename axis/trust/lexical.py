@@ -1,4 +1,4 @@
-"""Exclusive C14N directly from the bytes: a second implementation, independent of libxml2.
+"""Compute exclusive C14N directly from bytes, independently of libxml2.
 
 A package that passed the prescan and the parser is well-formed UTF-8 without document type,
 comments and processing instructions. Its canonical form can be computed token by token: tags are
@@ -30,7 +30,7 @@ _ATTRIBUTE: Final = re.compile(
 )
 _REFERENCE: Final = re.compile(rb"&(?:#([0-9]+)|#x([0-9A-Fa-f]+)|(amp|lt|gt|quot|apos));|&")
 _NAMED: Final = {b"amp": b"&", b"lt": b"<", b"gt": b">", b"quot": b'"', b"apos": b"'"}
-_KNOWN: Final = 20_000  #: most tags in the caches of all scopes
+_KNOWN: Final = 20_000  #: maximum number of cached tags in all scopes
 _TAG_BYTES: Final = 512  #: bytes above which a tag is not cached
 
 
@@ -52,7 +52,7 @@ class Tag:
 
 
 class Scope:
-    """The namespaces in scope, by prefix, and those already written by ancestors."""
+    """The XML namespaces that are in scope, and those that ancestors have already output."""
 
     __slots__ = ("_apex", "_known", "declared", "written")
 
@@ -132,7 +132,7 @@ class Scope:
 
 
 class _Memory:
-    """Counts the cached tags of all scopes; when the limit is reached, the caches are dropped."""
+    """A counter of the cached tags of all scopes, which drops the caches at its limit."""
 
     def __init__(self) -> None:
         self.root = Scope({}, {})
@@ -149,13 +149,13 @@ _memory: Final = _Memory()
 
 
 def root_scope() -> Scope:
-    """Return the scope outside the root element."""
+    """Return the namespace scope outside the root element."""
     return _memory.root
 
 
 @dataclass(frozen=True, slots=True)
 class Tokens:
-    """The tokens of a package: tags without brackets, and the raw text after each tag."""
+    """The XML tags of a package without brackets, and the raw text after each tag."""
 
     tags: list[bytes]
     texts: list[bytes]
@@ -163,7 +163,7 @@ class Tokens:
 
 
 def tokens(body: bytes) -> Tokens:
-    """Return the tokens of a package.
+    """Split a package into XML tags and text.
 
     Raises:
         LexicalError: there is text before the root element, or a tag is not closed.
@@ -187,7 +187,7 @@ def tokens(body: bytes) -> Tokens:
 
 
 def character_data(text: bytes) -> bytes:
-    """Return the canonical form of a text (C14N §2.3)."""
+    """Return the canonical form of XML character data (C14N §2.3)."""
     if b"\r" in text:
         text = text.replace(b"\r\n", b"\n").replace(b"\r", b"\n")
     if b"&" in text:
@@ -197,7 +197,7 @@ def character_data(text: bytes) -> bytes:
 
 
 def plain_text(text: bytes) -> str:
-    """Return the characters of a text or of a canonical attribute's value."""
+    """Decode XML text or a canonical attribute value, expanding character references."""
     if b"\r" in text:
         text = text.replace(b"\r\n", b"\n").replace(b"\r", b"\n")
     return (_REFERENCE.sub(_expand, text) if b"&" in text else text).decode()
@@ -214,7 +214,7 @@ def _whole_tag(tag: bytes, closed: bytes, text: bytes) -> tuple[bytes, bytes, by
 
 
 def _attribute(value: bytes) -> bytes:
-    """Return the value after normalization (XML 1.0 §3.3.3)."""
+    """Normalise an XML attribute value (XML 1.0 §3.3.3)."""
     for white_space in (b"\r\n", b"\r", b"\n", b"\t"):
         value = value.replace(white_space, b" ")
     return _REFERENCE.sub(_expand, value) if b"&" in value else value

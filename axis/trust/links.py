@@ -1,4 +1,4 @@
-"""A certificate with the properties that path validation needs (RFC 5280 §6.1)."""
+"""Parse the certificate properties that path validation needs (RFC 5280 §6.1)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from axis.trust.errors import NoPathError
 from axis.trust.extensions import MalformedExtensionError, read_extensions
 from axis.trust.names import NormalName, normal
 
-#: What an authority signs.
+#: An object that a certification authority signs.
 Signed: TypeAlias = x509.Certificate | x509.CertificateRevocationList | ocsp.OCSPResponse
 
 ANY_POLICY: Final = "2.5.29.32.0"
@@ -63,7 +63,7 @@ _FOR_DOCUMENTS: Final = frozenset(
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Link:
-    """A certificate with its extensions read."""
+    """A certificate with the parsed extensions that path validation needs."""
 
     certificate: x509.Certificate
     fingerprint: bytes  #: SHA-256 of the DER
@@ -86,26 +86,26 @@ class Link:
     crl_points: tuple[x509.DistributionPoint, ...]
     unprocessed: tuple[str, ...]  #: unsupported critical extensions
     has_malformed_names: bool = False  #: its subjectAltName cannot be read
-    ocsp_urls: tuple[str, ...] = ()  #: the responders that it names; never contacted on its word
+    ocsp_urls: tuple[str, ...] = ()  #: its OCSP responders; contacted only if configured
 
     @property
     def is_self_issued(self) -> bool:
-        """Return whether issuer and subject are equal, as when an authority changes its key."""
+        """Whether the issuer equals the subject, as when an authority changes its key."""
         return self.subject == self.issuer
 
     @property
     def name(self) -> str:
-        """The subject for people."""
+        """The subject name for display."""
         return subject_of(self.certificate)
 
     @property
     def may_sign_crls(self) -> bool:
-        """Return whether the key may sign revocation lists."""
+        """Whether the key may sign revocation lists."""
         return self.usage is None or self.usage.crl_sign
 
     @property
     def may_sign_documents(self) -> bool:
-        """Return whether this is an end-entity certificate whose key may sign documents."""
+        """Whether this is an end-entity certificate whose key may sign documents."""
         if self.is_authority:
             return False
         if self.usage and not (self.usage.digital_signature or self.usage.content_commitment):
@@ -138,7 +138,10 @@ def has_weak_hash(signed: Signed) -> bool:
 
 
 def is_signed_by(signed: Signed, key: PublicKey | None, *, allow_sha1: bool = False) -> bool:
-    """Return whether the key signed this, with SHA-256 or stronger, or with RSA and SHA-1."""
+    """Return whether a key signed a certificate, CRL or OCSP response.
+
+    The hash must be SHA-256 or stronger. With ``allow_sha1``, RSA with SHA-1 is accepted too.
+    """
     rsa_hashes = (*_STRONG_HASHES, hashes.SHA1) if allow_sha1 else _STRONG_HASHES
     try:
         if isinstance(signed, x509.Certificate):

@@ -24,7 +24,7 @@ _SUFFIXES: Final = {".pem", ".crt", ".cer", ".der", ".p7b", ".p7c"}
 _OCSP_ENDINGS: Final = (".ors", ".ocsp")
 _CRL_SUFFIXES: Final = {".crl", ".pem", ".der"}
 MAX_FILE_BYTES: Final = 96 * 1024 * 1024  #: enough for the largest downloaded CRL in PEM form
-_FEW_RESPONSES: Final = 32  #: so many files of OCSP responses are cheap to examine every time
+_FEW_RESPONSES: Final = 32  #: up to this many OCSP files are cheap to check every time
 
 _FileState: TypeAlias = tuple[int, int, int, int]  #: mode, inode, modification time and size
 
@@ -40,7 +40,10 @@ G1_FINGERPRINTS: Final = frozenset(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Material:
-    """Anchors, intermediates, CRLs and OCSP responses; they are verified during path validation."""
+    """The trust anchors, intermediates, CRLs and OCSP responses used for path validation.
+
+    They are verified during path validation, not when they are loaded.
+    """
 
     anchors: tuple[x509.Certificate, ...] = ()
     intermediates: tuple[x509.Certificate, ...] = ()  #: installed by the operator
@@ -50,13 +53,13 @@ class Material:
     answers: tuple[OcspAnswer, ...] = ()
     #: responses from the database, which are parsed only when they are needed
     stored_answers: StoredAnswers = field(default_factory=dict, hash=False, repr=False)
-    source: str = "–"  #: the source, for people
+    source: str = "–"  #: the origin, for messages
     legacy_pins: frozenset[bytes] = G1_FINGERPRINTS  #: authorities that may sign with SHA-1
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TrustFile:
-    """What was loaded from one file of a trust folder, or why it cannot be read."""
+    """The content loaded from one file of a trust folder, or its read error."""
 
     path: Path
     certificates: tuple[x509.Certificate, ...] = ()
@@ -67,14 +70,14 @@ class TrustFile:
 
 @dataclass(frozen=True, slots=True)
 class LoadedFolders:
-    """The material of the readable files, all files, and the errors of the unreadable ones."""
+    """The result of loading the trust folders: the trust material, files and read errors."""
 
     material: Material
     files: tuple[TrustFile, ...]
     errors: tuple[Refusal, ...]
 
     def require_readable(self) -> Material:
-        """Return the material if it is complete.
+        """Return the trust material, raising an error if any file was unreadable.
 
         Raises:
             AxisError: ``certificate.unreadable``: a file cannot be read.
@@ -100,8 +103,9 @@ def read_crl(data: bytes, *, source: str) -> x509.CertificateRevocationList:
 
 
 def load_material(folder: Path) -> Material:
-    """Load a folder with ``anchors/``, ``intermediates/`` and ``crls/``, or a flat one.
+    """Load trust material from a folder.
 
+    The folder either has the subfolders ``anchors/``, ``intermediates/`` and ``crls/``, or is flat.
     Without ``anchors/``, self-issued certificates are anchors. Of the others, those whose issuer is
     in the folder are intermediates, and the rest are anchors too.
 
@@ -116,13 +120,13 @@ def load_material(folder: Path) -> Material:
     found = load_folders(folder, folder, folder)
     subjects = {certificate.subject for certificate in found.anchors}
     self_issued = [each for each in found.anchors if each.issuer == each.subject]
-    between = [e for e in found.anchors if e.issuer != e.subject and e.issuer in subjects]
+    intermediates = [e for e in found.anchors if e.issuer != e.subject and e.issuer in subjects]
     rest = [each for each in found.anchors if each.issuer not in subjects]
-    return replace(found, anchors=tuple(self_issued + rest), intermediates=tuple(between))
+    return replace(found, anchors=tuple(self_issued + rest), intermediates=tuple(intermediates))
 
 
 def load_folders(anchors: Path, intermediates: Path, crls: Path) -> Material:
-    """Load three folders; a missing folder counts as empty.
+    """Load the folders of anchors, intermediates and CRLs, treating missing ones as empty.
 
     Raises:
         AxisError: ``certificate.unreadable``: a file in them cannot be read.
@@ -131,7 +135,7 @@ def load_folders(anchors: Path, intermediates: Path, crls: Path) -> Material:
 
 
 class TrustFolder:
-    """Loads three folders, and reloads the files that were added or changed."""
+    """A loader for the three trust folders that reloads added or changed files."""
 
     def __init__(self, anchors: Path, intermediates: Path, crls: Path) -> None:
         self.crl_folder = crls
@@ -145,7 +149,7 @@ class TrustFolder:
         self._loaded: LoadedFolders | None = None
 
     def current(self) -> Material:
-        """Return the current material; the same object as long as no file has changed.
+        """Return the current trust material, reusing the same object until a file changes.
 
         Raises:
             AxisError: ``certificate.unreadable``: a file in the folders cannot be read.
@@ -153,7 +157,7 @@ class TrustFolder:
         return self.load().require_readable()
 
     def load(self, *, quick: bool = False) -> LoadedFolders:
-        """Return the current files, including those that cannot be read.
+        """Load the current files of the trust folders, including the unreadable ones.
 
         With ``quick``, a folder with many OCSP responses is listed only if a file was added,
         renamed or removed. A response that was overwritten in place is then not noticed.
@@ -176,7 +180,7 @@ class TrustFolder:
 
 
 class _WatchedFolder:
-    """The parsed files of one folder, each with the state in which it was read."""
+    """A cache of the parsed files of one folder, with the file metadata at the time of reading."""
 
     def __init__(self, path: Path, read: Callable[[Path], TrustFile]) -> None:
         self._path = path
@@ -261,7 +265,7 @@ def _read_revocation_file(path: Path) -> TrustFile:
         data = read_trust_file(path)
         if suffix == ".crl" or b"BEGIN X509 CRL" in data:
             return TrustFile(path=path, crls=(read_crl(data, source=source),))
-        # The ending .der does not say what a file contains.
+        # The .der suffix does not identify the content of a file.
         with suppress(AxisError):
             return TrustFile(path=path, crls=(read_crl(data, source=source),))
         with suppress(AxisError):
@@ -273,7 +277,7 @@ def read_trust_file(path: Path) -> bytes:
     """Return the bytes of a file in a trust folder.
 
     Raises:
-        AxisError: ``certificate.unreadable``: it cannot be opened, or is too large.
+        AxisError: ``certificate.unreadable``: the file cannot be opened or is too large.
     """
     try:
         if path.stat().st_size > MAX_FILE_BYTES:

@@ -35,7 +35,7 @@ _LONG_NUMBER: Final = re.compile(rf"{_TAX_CODE}|(?P<label>)[A-Z]{{0,2}}\d(?:[ .-
 
 @lru_cache(maxsize=32_768)
 def hide_identity_numbers(name: str) -> str:
-    """Return a distinguished name (RFC 4514) or a part of one without citizens' identity numbers.
+    """Mask citizens' identity numbers in a full or partial distinguished name (RFC 4514).
 
     Each number is replaced by ``***``. The tax code of an organization is kept.
     """
@@ -51,19 +51,19 @@ def hide_identity_numbers(name: str) -> str:
 
 @lru_cache(maxsize=8192)
 def normal(name: x509.Name) -> NormalName:
-    """Return the normalized form of a name, for comparison."""
+    """Normalise a distinguished name for comparison."""
     return tuple(normal_relative(relative) for relative in name.rdns)
 
 
 def normal_relative(relative: x509.RelativeDistinguishedName) -> frozenset[tuple[str, str | bytes]]:
-    """Return the normalized form of one relative name."""
+    """Normalise a relative distinguished name for comparison."""
     return frozenset(
         (attribute.oid.dotted_string, _fold(attribute.value)) for attribute in relative
     )
 
 
 def is_within(name: NormalName, base: NormalName) -> bool:
-    """Return whether a name equals ``base`` or is below it."""
+    """Return whether a distinguished name equals ``base`` or is in its subtree."""
     return name[: len(base)] == base
 
 

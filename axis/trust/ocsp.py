@@ -33,7 +33,10 @@ StoredAnswers: TypeAlias = Mapping[int, Mapping[bytes, bytes]]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OcspAnswer:
-    """The status of one certificate in a response; verified later, with its issuer."""
+    """The unverified status of one certificate in an OCSP response.
+
+    It is verified later, together with the certificate's issuer.
+    """
 
     response: ocsp.OCSPResponse
     single: ocsp.OCSPSingleResponse
@@ -42,7 +45,7 @@ class OcspAnswer:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GoodUntil:
-    """A response that the certificate is good, and its validity period."""
+    """The validity period and source of an OCSP response with the status "good"."""
 
     since: datetime
     until: datetime
@@ -50,7 +53,7 @@ class GoodUntil:
 
 
 def read_answers(data: bytes, *, source: str) -> list[OcspAnswer]:
-    """Parse an OCSP response in DER; an unsuccessful one gives an empty result.
+    """Parse the certificate statuses of a DER OCSP response, or none if it was unsuccessful.
 
     Raises:
         AxisError: ``certificate.unreadable``: the data is not an OCSP response.
@@ -79,13 +82,13 @@ class OcspAnswers:
             self._by_serial.setdefault(answer.single.serial_number, []).append(answer)
 
     def replace_stored(self, stored: StoredAnswers) -> OcspAnswers:
-        """Return the same index with other stored responses."""
+        """Return a copy of the index with a different set of stored responses."""
         other = copy(self)
         other._stored = stored  # noqa: SLF001
         return other
 
     def list_for(self, link: Link) -> list[OcspAnswer]:
-        """Return the unverified statuses that have the serial number of a certificate."""
+        """Return the unverified OCSP statuses for a certificate's serial number."""
         serial = link.certificate.serial_number
         found = list(self._by_serial.get(serial, ()))
         for data in self._stored.get(serial, {}).values():
@@ -108,16 +111,16 @@ class OcspAnswers:
         allow_sha1: bool = False,
         accept_later: bool = False,
     ) -> GoodUntil | None:
-        """Return the newest response that a certificate is good at an instant, or None.
+        """Return the newest "good" OCSP status of a certificate at a given time, or None.
 
         Args:
             link: the certificate.
             issuer: its issuer.
-            at: the instant.
+            at: the time for which the status is needed.
             allow_sha1: the issuer is a legacy authority, so it and its responders may use SHA-1.
-            accept_later: a response that was issued after the instant counts too. It shows that
-                the certificate was good then only if it was issued before the certificate
-                expired, because a responder may forget the revocation of an expired certificate.
+            accept_later: also accept a response issued after ``at``. It shows that the certificate
+                was good then only if it was issued before the certificate expired, because a
+                responder may forget the revocation of an expired certificate.
 
         Raises:
             CertificateRevokedError: an authentic response states that it was revoked by then.
@@ -166,7 +169,7 @@ def _is_about(single: ocsp.OCSPSingleResponse, issuer: Link) -> bool:
 
 @lru_cache(maxsize=256)
 def _read_identity(issuer: Link) -> tuple[bytes, bytes]:
-    """Return the encoded name and the bits of the key, by which a response names an issuer."""
+    """Return the encoded name and key bits that identify an issuer in an OCSP response."""
     key = issuer.certificate.public_key()
     spki = key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
     return issuer.certificate.subject.public_bytes(), read_content(read_children(spki)[-1])[1:]
@@ -175,7 +178,7 @@ def _read_identity(issuer: Link) -> tuple[bytes, bytes]:
 def _is_authentic(
     response: ocsp.OCSPResponse, issuer: Link, at: datetime, *, allow_sha1: bool
 ) -> bool:
-    """Return whether the issuer or its delegated responder signed (RFC 6960 §4.2.2.2)."""
+    """Return whether the issuer or its delegate signed an OCSP response (RFC 6960 §4.2.2.2)."""
     if is_signed_by(response, issuer.key, allow_sha1=allow_sha1):
         return True
     for certificate in response.certificates:
@@ -206,10 +209,10 @@ def _hash(kind: hashes.HashAlgorithm, data: bytes) -> bytes:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class VerifiedResponse:
-    """An authentic response about one certificate, ready to be stored."""
+    """A verified OCSP response for one certificate, ready to be stored."""
 
     link: Link
     der: bytes
     this_update: datetime
     next_update: datetime
-    refresh_at: datetime  #: when half of its validity has passed; at once if it states revoked
+    refresh_at: datetime  #: halfway through its validity, or immediately if revoked

@@ -1,9 +1,9 @@
 """Find and validate a path from a certificate to a trust anchor (RFC 5280 §6.1).
 
-A path is validated for an instant: that of acceptance, or any earlier one for evidence. The library
-``cryptography`` parses certificates and verifies signatures. The validation algorithm is our own,
-because the library's verifier supports neither revocation, nor policies, nor name constraints on
-directory names.
+A path is validated for a point in time: the time of acceptance, or any earlier time for evidence.
+The library ``cryptography`` parses certificates and verifies signatures. The validation algorithm
+is our own, because the library's verifier does not support revocation, policies or name constraints
+on directory names.
 """
 
 from __future__ import annotations
@@ -27,8 +27,8 @@ from axis.trust.material import Material
 from axis.trust.policies import PathRules, PolicyState, PolicyTreeTooLargeError
 from axis.trust.revocation import Revocation
 
-DEPTH: Final = 10  #: most certificates in a path, without the anchor
-ATTEMPTS: Final = 100  #: most paths that are tried for one certificate
+DEPTH: Final = 10  #: maximum number of certificates in a path, without the anchor
+ATTEMPTS: Final = 100  #: maximum number of paths tried for one certificate
 _DEFAULT_RULES: Final = PathRules()
 _SHARED_FIELDS: Final = tuple(
     each.name for each in fields(Material) if each.name != "stored_answers"
@@ -37,13 +37,13 @@ _SHARED_FIELDS: Final = tuple(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ValidPath:
-    """A path that is valid at every instant from ``since`` to ``until``, inclusive."""
+    """A certificate path that is valid from ``since`` to ``until``, inclusive."""
 
     links: tuple[Link, ...]  #: from the anchor to the certificate
     since: datetime
     until: datetime
     sources: tuple[str, ...] = ()  #: SHA-256 of the CRLs and OCSP responses that were used
-    weak: bool = False  #: it includes a legacy authority, which relies on SHA-1
+    weak: bool = False  #: the path includes a legacy authority, which relies on SHA-1
 
 
 @dataclass(slots=True)
@@ -54,7 +54,7 @@ class _Search:
     path: list[Link] = field(default_factory=list)
 
     def note(self, error: AxisError) -> None:
-        """Keep the most useful error: a temporary one (fault OUTAGE), else the first."""
+        """Record an error, preferring the first temporary error (fault OUTAGE) over others."""
         if self.refusal is None or (
             error.fault is Fault.OUTAGE and self.refusal.fault is not Fault.OUTAGE
         ):
@@ -62,7 +62,7 @@ class _Search:
 
 
 class PathJudge:
-    """Validates certificates with one set of trust material, and caches the results."""
+    """A certificate path validator for one set of trust material, with a result cache."""
 
     def __init__(self, material: Material, rules: PathRules | None = None) -> None:
         self.material = material
@@ -73,10 +73,10 @@ class PathJudge:
         self._known: dict[bytes, tuple[ValidPath, int, object]] = {}
 
     def judge(self, certificate: Certificate, at: datetime) -> ValidPath:
-        """Return a valid path for a document signer; results are cached.
+        """Validate a document signer's certificate and return its path, caching the result.
 
         Raises:
-            AxisError: cannot tell now (fault OUTAGE).
+            AxisError: the result cannot be determined now (fault OUTAGE).
             AxisError: one of the ``certificate.…`` codes with fault INPUT.
         """
         path = self.find_cached(certificate.sha256, at)
@@ -87,7 +87,7 @@ class PathJudge:
         return path
 
     def find_cached(self, certificate_sha256: bytes, at: datetime) -> ValidPath | None:
-        """Return the path that :meth:`judge` found earlier, if it is valid at this instant too."""
+        """Return the cached path of a certificate if it is valid at the given time."""
         known = self._known.get(certificate_sha256)
         if known is None:
             return None
@@ -96,10 +96,11 @@ class PathJudge:
         return path if is_unchanged and path.since <= at <= path.until else None
 
     def derive(self, material: Material) -> PathJudge | None:
-        """Return a judge for material that differs only in its stored responses, else None.
+        """Return a validator for trust material that differs only in its stored OCSP responses.
 
-        It shares the parsed material and the cached paths, so that one new response costs one
-        validation. A new response about an authority affects all paths.
+        Return None if anything else differs. The new validator shares the parsed material and the
+        cached paths, so that one new response costs one validation. A new response about an
+        authority affects all paths.
         """
         old = self.material
         if any(getattr(old, name) is not getattr(material, name) for name in _SHARED_FIELDS):
@@ -124,15 +125,15 @@ class PathJudge:
         """Return a valid path from an anchor to a certificate, trying all possible paths.
 
         Args:
-            link: the certificate at the end.
-            at: the instant for which the path must be valid.
+            link: the certificate at the end of the path.
+            at: the time for which the path must be valid.
             rules: requirements for the path.
             anchor: the only allowed anchor; None: any.
             busy: certificates whose revocation check is in progress, to avoid endless recursion.
 
         Raises:
-            AxisError: cannot tell now (fault OUTAGE).
-            AxisError: why no path is valid (fault INPUT).
+            AxisError: the result cannot be determined now (fault OUTAGE).
+            AxisError: the reason why no path is valid (fault INPUT).
         """
         anchors = self.authorities.anchors if anchor is None else [anchor]
         if not anchors and not self.material.anchors:
@@ -194,7 +195,7 @@ class PathJudge:
         )
         constraints = NameConstraintState()
         constraints.add(anchor.constraints)
-        room = count if anchor.path_length is None else anchor.path_length
+        remaining_length = count if anchor.path_length is None else anchor.path_length
         check_validity(anchor.certificate, at)
         try:
             for depth, link in enumerate(links, 1):
@@ -207,7 +208,7 @@ class PathJudge:
                 if not policies.process(link, depth):
                     raise NoPathError(subject=link.name, reason="no certificate policy is valid")
                 if not last:
-                    room = _check_authority(link, room)
+                    remaining_length = _check_authority(link, remaining_length)
                     if not policies.prepare(link, depth):
                         raise NoPathError(subject=link.name, reason="anyPolicy is mapped")
                     constraints.add(link.constraints)
@@ -222,11 +223,11 @@ class PathJudge:
         until = min(link.certificate.not_valid_after_utc for link in path)
         sources: list[str] = []
         for issuer, link in zip(path, links if rules.check_revocation else (), strict=False):
-            answer = self.revocation.check(
+            status = self.revocation.check(
                 link, issuer, anchor, at, busy, accept_later_responses=rules.accept_later_responses
             )
-            since, until = max(since, answer.since), min(until, answer.until)
-            sources += answer.sources
+            since, until = max(since, status.since), min(until, status.until)
+            sources += status.sources
         return ValidPath(
             links=path,
             since=since,
@@ -241,27 +242,27 @@ _JUDGES_LOCK: Final = threading.Lock()
 
 
 def judge_of(material: Material, rules: PathRules = _DEFAULT_RULES) -> PathJudge:
-    """Return the cached judge for this material object and these rules."""
+    """Return the cached path validator for the given trust material and rules."""
     with _JUDGES_LOCK:
-        similar = [judge for judge in _JUDGES if judge.rules == rules]
-        for judge in similar:
-            if judge.material is material:
-                return judge
-        for judge in similar:
-            if derived := judge.derive(material):
-                _JUDGES[_JUDGES.index(judge)] = derived
+        similar = [validator for validator in _JUDGES if validator.rules == rules]
+        for validator in similar:
+            if validator.material is material:
+                return validator
+        for validator in similar:
+            if derived := validator.derive(material):
+                _JUDGES[_JUDGES.index(validator)] = derived
                 return derived
-        judge = PathJudge(material, rules)
-        _JUDGES.insert(0, judge)
+        validator = PathJudge(material, rules)
+        _JUDGES.insert(0, validator)
         del _JUDGES[4:]
-        return judge
+        return validator
 
 
 def check_validity(certificate: x509.Certificate, at: datetime) -> None:
-    """Return normally if an instant is within a certificate's validity, both ends inclusive.
+    """Raise an error unless a time is within a certificate's validity period, inclusive.
 
     Raises:
-        AxisError: it is not.
+        AxisError: the certificate is not yet valid or has expired.
     """
     since, until = certificate.not_valid_before_utc, certificate.not_valid_after_utc
     if at < since:
@@ -275,7 +276,7 @@ def check_validity(certificate: x509.Certificate, at: datetime) -> None:
 
 
 def check_pinned(certificate: Certificate, at: datetime) -> None:
-    """Check a certificate that is trusted by itself, by the rules for the last one of a path.
+    """Check a pinned certificate by the rules for the end-entity certificate of a path.
 
     Raises:
         AxisError: one of the ``certificate.…`` codes with fault INPUT.
@@ -286,10 +287,10 @@ def check_pinned(certificate: Certificate, at: datetime) -> None:
 
 
 def check_usage(link: Link) -> None:
-    """Return normally if a certificate is for signing documents.
+    """Raise an error unless a certificate may be used to sign documents.
 
     Raises:
-        AxisError: ``certificate.key-usage``: it is an authority's, or for other purposes.
+        AxisError: ``certificate.key-usage``: it is a CA certificate or is for other purposes.
     """
     if not link.may_sign_documents:
         raise AxisError("certificate.key-usage", subject=link.name, reason=_usage(link))
@@ -309,17 +310,17 @@ def check_link(link: Link, at: datetime) -> None:
         raise NoPathError(subject=link.name, reason=reason)
 
 
-def _check_authority(link: Link, room: int) -> int:
-    """Check an authority's certificate; return how many more may follow (§6.1.4 k–n)."""
+def _check_authority(link: Link, remaining_length: int) -> int:
+    """Check a CA certificate and return the remaining path length (RFC 5280 §6.1.4 k–n)."""
     if not link.is_authority:
         raise NoPathError(subject=link.name, reason="its issuer is not an authority")
     if link.usage is not None and not link.usage.key_cert_sign:
         raise NoPathError(subject=link.name, reason="its issuer may not sign certificates")
     if not link.is_self_issued:
-        if room <= 0:
+        if remaining_length <= 0:
             raise NoPathError(subject=link.name, reason="the path is longer than allowed")
-        room -= 1
-    return room if link.path_length is None else min(room, link.path_length)
+        remaining_length -= 1
+    return remaining_length if link.path_length is None else min(remaining_length, link.path_length)
 
 
 def _usage(link: Link) -> str:

@@ -1,7 +1,8 @@
-"""Find certificates and keys in files as people save them.
+"""Find certificates and keys in PEM, base64 and DER files, tolerating common damage.
 
-PEM may have been sent by mail or saved by Notepad: with text around, in UTF-16, indented, quoted,
-with other dashes. Of base64 the lines that name it may be missing, and DER may have a line end.
+PEM that was sent by mail or saved by Notepad may have surrounding text, be in UTF-16, be indented
+or quoted, or use other dashes. Base64 may lack its BEGIN and END lines, and DER may have a trailing
+line break.
 """
 
 from __future__ import annotations
@@ -16,39 +17,39 @@ from axis.formats.file_types import kind_of
 
 _LABEL: Final = re.compile(r"[-–—]{2,}[ \t]*(BEGIN|END) ([A-Z0-9 ]{1,40}?)[ \t]*[-–—]{2,}")
 _NO_BASE64: Final = re.compile(r"[^A-Za-z0-9+/=]+")
-#: Base64 of DER that is longer than 127 bytes begins so.
+#: Unlabelled base64. DER that is longer than 127 bytes always starts with these characters.
 _BARE: Final = re.compile(r"MI[IGH][A-Za-z0-9+/=\s]{100,}")
 _DER: Final = 0x30  #: the first byte of DER and P12 files
 
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """A part of a file; ``label`` is such as ``CERTIFICATE``, and empty where there is none."""
+    """A decoded block of a PEM file with its label, such as ``CERTIFICATE``, if it has one."""
 
     label: str
     der: bytes
 
 
 def read_blocks(data: bytes) -> list[Block]:
-    """Return the labelled parts of a text; of base64 without a label, or of DER, the whole."""
+    """Return the blocks of a PEM file, or a single unlabelled block for base64 or DER."""
     text = read_armor(data)
     if text is None:
         return [Block("", _without_rest(data))] if data[:1] == b"\x30" else []
-    blocks, begun = [], None
+    blocks, begin_marker = [], None
     for found in _LABEL.finditer(text):
         if found[1] == "BEGIN":
-            begun = found
-        elif begun is not None and begun[2] == found[2]:
-            body = text[begun.end() : found.start()]
+            begin_marker = found
+        elif begin_marker is not None and begin_marker[2] == found[2]:
+            body = text[begin_marker.end() : found.start()]
             blocks.append(Block(found[2], _decode(body)))
-            begun = None
+            begin_marker = None
     if not blocks and _BARE.fullmatch(text.strip()):
         return [Block("", _decode(text))]
     return blocks
 
 
 def read_armor(data: bytes) -> str | None:
-    """Return the text of a file; None: it is binary."""
+    """Decode a certificate or key file as text, or return None if it is binary."""
     if data[:1] == b"\x30" and data[1:2] >= b"\x80":
         return None
     try:
@@ -59,7 +60,7 @@ def read_armor(data: bytes) -> str | None:
 
 
 def name_of(data: bytes) -> str | None:
-    """Return what a file holds that has no certificate or key, such as ``CERTIFICATE REQUEST``."""
+    """Name the content of a file without a certificate or key, e.g. ``CERTIFICATE REQUEST``."""
     if not data.strip():
         return "0 bytes"
     if kind := kind_of(data):
@@ -69,7 +70,7 @@ def name_of(data: bytes) -> str | None:
 
 
 def _decode(body: str) -> bytes:
-    """Return the bytes of base64; damaged base64 stays text, which no reader takes."""
+    """Decode base64, returning damaged input undecoded so that every parser rejects it."""
     try:
         return _without_rest(base64.b64decode(_NO_BASE64.sub("", body)))
     except ValueError:
@@ -77,7 +78,7 @@ def _decode(body: str) -> bytes:
 
 
 def _without_rest(data: bytes) -> bytes:
-    """Return DER without what a program put behind it, such as a line end."""
+    """Remove trailing bytes, such as a line break, from DER data."""
     if len(data) < 2 or data[0] != _DER or not 0x81 <= data[1] <= 0x84:
         return data
     length = data[1] - 0x80

@@ -22,7 +22,7 @@ _UNSAVED: Final[dict[Path, list[str]]] = {}
 
 
 class PinGuard:
-    """The record of the PINs from one file that one token has rejected."""
+    """A record of the PINs from one PIN file that a hardware token has rejected."""
 
     def __init__(self, pin_file: Path, serial: bytes, state_folder: Path | None) -> None:
         self._pin_file = pin_file
@@ -41,10 +41,10 @@ class PinGuard:
             yield
 
     def check(self, pin: str) -> None:
-        """Return normally unless the token has rejected this PIN before.
+        """Raise an error if the token has already rejected this PIN.
 
         Raises:
-            TokenUnavailableError: it has.
+            TokenUnavailableError: the PIN was rejected before.
         """
         lines = list(_UNSAVED.get(self._pin_file, ()))
         for record in self._records:
@@ -69,7 +69,10 @@ class PinGuard:
             _UNSAVED.setdefault(self._pin_file, []).append(line)
 
     def record_success(self) -> None:
-        """Forget this token's rejected PINs; its owner may choose one of them later."""
+        """Clear the token's rejected PINs after a successful login.
+
+        The token's owner may choose one of them later.
+        """
         _UNSAVED.pop(self._pin_file, None)
         for record in self._records:
             lines = _read_own(record)

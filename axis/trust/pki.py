@@ -1,4 +1,4 @@
-"""A development certificate authority: a root, an issuing authority, offices and their CRLs.
+"""Run a development certificate authority that issues office certificates and CRLs.
 
 For tests and demonstrations only; in production, offices use certificates of the authorities that
 the law names. Contents of a folder::
@@ -97,14 +97,14 @@ def issue(
     days: int = 730,
     code: str | None = None,
 ) -> tuple[PrivateKey, Certificate]:
-    """Return a new key and its signing certificate; no files are written.
+    """Generate a key and issue its signing certificate, without writing any files.
 
     Args:
         folder: the folder of the authority.
-        name: the office's name, for people.
+        name: the display name of the office.
         now: the certificate is valid from five minutes earlier, to tolerate clock differences.
-        kind: of the key.
-        days: of validity.
+        kind: the key type.
+        days: the validity period.
         code: the office's code, as ``organizationIdentifier``; the axis does not use it.
 
     Raises:
@@ -124,10 +124,10 @@ def certify(
     days: int = 730,
     code: str | None = None,
 ) -> Certificate:
-    """Return a certificate for a public key (DER); the private key stays with its owner.
+    """Issue a certificate for a DER public key whose private key stays with its owner.
 
     Raises:
-        AxisError: the folder holds no authority, or this is no key.
+        AxisError: the folder holds no authority, or ``spki`` is not a public key.
     """
     try:
         key = load_der_public_key(spki)
@@ -153,7 +153,7 @@ def certify(
 def renew_certificate(
     folder: Path, certificate: Certificate, *, name: str, now: datetime
 ) -> Certificate | None:
-    """Return a new certificate for the same key; None if another authority issued this one.
+    """Renew a certificate with the same key, or return None if another authority issued it.
 
     Raises:
         AxisError: the folder holds no authority.
@@ -175,7 +175,7 @@ def issue_into(
     days: int = 730,
     code: str | None = None,
 ) -> tuple[Path, Path]:
-    """Create a key and certificate in ``offices/``; return the paths (certificate, key).
+    """Write a new key and certificate to ``offices/`` and return (certificate, key) paths.
 
     Raises:
         AxisError: ``certificate.unreadable``: the folder does not contain an authority.
@@ -197,7 +197,7 @@ def revoke(folder: Path, certificate: Certificate, *, now: datetime) -> None:
 
 
 def write_crls(folder: Path, *, now: datetime, days: int = 30) -> None:
-    """Renew both CRLs, valid for ``days``.
+    """Renew the CRLs of the root and the issuing authority for ``days`` days.
 
     Raises:
         AxisError: the folder holds no authority.

@@ -1,9 +1,9 @@
 """Cache the canonical tags and the signature's position for packages with identical tags.
 
-The packages of one sender mostly differ only in their texts. The second reading needs the canonical
-form of the tags, the position of the signature, and the texts that are its parts. All of that
-depends only on the sequence of tags, so it is cached by the exact bytes of that sequence. A new
-sequence is processed tag by tag, which is five times as slow and gives the same result.
+The packages of one sender mostly differ only in their texts. The second verifier needs the
+canonical form of the tags, the position of the signature, and the texts that belong to it. All of
+that depends only on the sequence of tags, so it is cached by the exact bytes of that sequence. A
+new sequence is processed tag by tag, which is five times as slow and gives the same result.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _SPECIAL: Final = frozenset(
         b"ContentTransferEncoded",
     )
 )
-_PLANS: Final = 512  #: most sequences in the cache
+_PLANS: Final = 512  #: maximum number of cached sequences
 _PLAN_BYTES: Final = 32 * 1024  #: bytes above which a sequence is not cached
 
 Span = tuple[int, int]  #: (first, last) tag, inclusive
@@ -38,7 +38,10 @@ Span = tuple[int, int]  #: (first, last) tag, inclusive
 
 @dataclass(slots=True)
 class Plan:
-    """Positions in a package, as tag indexes; a text has the index of the tag before it."""
+    """The canonical tags of a package and the positions of its signature elements.
+
+    Positions are tag indexes. A text has the index of the tag before it.
+    """
 
     #: canonical tags; an empty element includes its end tag
     tags: list[bytes] = field(default_factory=list)
@@ -53,7 +56,7 @@ class Plan:
 
 
 def plan_of(tags: Sequence[bytes], shape: Shape) -> Plan:
-    """Return the plan of a sequence of tags.
+    """Return the cached canonical tags and signature positions for a sequence of XML tags.
 
     Raises:
         LexicalError: the tags do not form a document.
@@ -110,7 +113,7 @@ def _work_out(tags: Sequence[bytes], shape: Shape) -> Plan:
 
 
 def _special(plan: Plan, tag: Tag, number: int, depth: int, shape: Shape) -> list[Span] | None:
-    """Record an element that is relevant for the signature; return the list for its span."""
+    """Record an element that matters for the signature, and return the list for its span."""
     if tag.uri == _DS:
         match tag.local:
             case b"Signature":

@@ -22,7 +22,8 @@ class PathRules:
     mapping_inhibited: bool = False
     for_documents: bool = True  #: the end-entity certificate must be allowed to sign documents
     check_revocation: bool = True  #: if False, a revoked certificate has a valid path too
-    accept_later_responses: bool = False  #: OCSP responses issued after the instant count too
+    #: also accept OCSP responses issued after the validation time
+    accept_later_responses: bool = False
 
 
 class PolicyTreeTooLargeError(ValueError):
@@ -137,7 +138,7 @@ class PolicyState:
             self._root = None
 
     def _has(self, wanted: frozenset[str]) -> bool:
-        """Return whether the tree contains a wanted policy (§6.1.5 g)."""
+        """Return whether the policy tree contains an acceptable policy (RFC 5280 §6.1.5 g)."""
         if self._root is None:
             return False
         if ANY_POLICY in wanted:

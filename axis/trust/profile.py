@@ -34,14 +34,14 @@ HEADER: Final = f"{{{QCVN}}}edXMLHeader"
 SIGNATURE: Final = f"{{{DS}}}Signature"
 _ANYTHING: Final = f"{{{DS}}}*"
 
-REFERENCES: Final = 1001  #: most references: the envelope and a thousand attachments
+REFERENCES: Final = 1001  #: the limit: the envelope and a thousand attachments
 _SPACE: Final = " \t\r\n"
 _ID: Final = re.compile(r"[A-Za-z_][A-Za-z0-9._-]{0,127}")
 _IDS: Final = etree.XPath("//@*[translate(local-name(), 'ID', 'id') = 'id']")
 
 
 class ReferenceClaim(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """The parsed content of one Reference element."""
+    """The parsed content of a Reference element of an XML signature."""
 
     uri: str
     digest_name: str
@@ -49,7 +49,7 @@ class ReferenceClaim(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class Claim(msgspec.Struct, frozen=True, kw_only=True):
-    """The parsed content of a signature that conforms to the profile; not verified yet."""
+    """A parsed XML signature that conforms to the profile but is not verified yet."""
 
     shape: Shape
     signature: etree._Element
@@ -68,7 +68,8 @@ def check_profile(root: etree._Element) -> Claim:
 
     Raises:
         UnsignedError: there is no signature.
-        AxisError: it breaks the profile; the first fault in document order is reported.
+        AxisError: the signature violates the profile; the first fault in document order is
+            reported.
     """
     envelope, signature = find_signature(root)
     return read_claim(root, envelope, signature)
@@ -79,7 +80,8 @@ def find_signature(root: etree._Element) -> tuple[etree._Element, etree._Element
 
     Raises:
         UnsignedError: there is no signature.
-        AxisError: one is repeated or misplaced, or there are comments, instructions or entities.
+        AxisError: either element is repeated or misplaced, or the package has comments, processing
+            instructions or entities.
     """
     signature = _the_signature(root)
     envelope = _place(root, signature)
@@ -88,10 +90,10 @@ def find_signature(root: etree._Element) -> tuple[etree._Element, etree._Element
 
 
 def read_claim(root: etree._Element, envelope: etree._Element, signature: etree._Element) -> Claim:
-    """Return the parsed content of a signature found by :func:`find_signature`.
+    """Parse a signature element and check it against the signature profile.
 
     Raises:
-        AxisError: it breaks the profile.
+        AxisError: the signature violates the profile.
     """
     parts = _children(signature, "signature.form", ("SignedInfo", "SignatureValue", "KeyInfo"))
     signed_info, signature_value, key_info = parts
@@ -137,7 +139,7 @@ def _the_signature(root: etree._Element) -> etree._Element:
 
 
 def _place(root: etree._Element, signature: etree._Element) -> etree._Element:
-    """Return the envelope; the signature must be in its header, and each must be unique."""
+    """Return the envelope after checking that the signature is in its single header."""
     header = signature.getparent()
     envelope = None if header is None else header.getparent()
     if root.tag != ROOT:
@@ -160,7 +162,10 @@ def _place(root: etree._Element, signature: etree._Element) -> etree._Element:
 
 
 def refuse_foreign_nodes(root: etree._Element) -> None:
-    """Refuse comments, instructions and entities, which parsers treat differently."""
+    """Refuse XML comments, processing instructions and entities.
+
+    Parsers treat these nodes differently.
+    """
     node = next(root.iter(etree.Comment, etree.ProcessingInstruction, etree.Entity), None)
     if node is None:
         node = root.getprevious() if root.getprevious() is not None else root.getnext()
@@ -187,11 +192,11 @@ def _references(
     contents = [reference for reference in claims if reference.uri.startswith("#")]
     attachments = tuple(reference for reference in claims if reference.uri.startswith("cid:"))
     if len(contents) != 1 or len(contents) + len(attachments) != len(claims):
-        strange = next((u for u in uris if not u.startswith(("#", "cid:"))), "#")
+        unexpected = next((u for u in uris if not u.startswith(("#", "cid:"))), "#")
         raise AxisError(
             "signature.reference",
             place=_at(elements[0]),
-            reason=f"{len(claims)} references, one of them to {strange!r}",
+            reason=f"{len(claims)} references, one of them to {unexpected!r}",
         )
     if len(set(uris)) != len(uris):
         raise AxisError(
@@ -319,7 +324,7 @@ def _children(element: etree._Element, code: str, names: Sequence[str]) -> list[
 
 
 def _elements(element: etree._Element, code: str) -> list[etree._Element]:
-    """Return the children, which must all be in the ds namespace, without text between them."""
+    """Return an element's children, requiring the XML-DSig namespace and no text between them."""
     children = list(element)
     for text in _texts(element, children):
         if text and text.strip(_SPACE):
@@ -351,9 +356,9 @@ def _algorithm_of(element: etree._Element, code: str) -> str:
 
 
 def _plain_attributes(element: etree._Element, code: str) -> None:
-    strange = [name for name in element.attrib if name != "Id"]
-    if strange:
-        raise AxisError(code, place=_at(element), **_said("no attributes", str(strange[0])))
+    unexpected = [name for name in element.attrib if name != "Id"]
+    if unexpected:
+        raise AxisError(code, place=_at(element), **_said("no attributes", str(unexpected[0])))
 
 
 def _no_children(element: etree._Element, code: str) -> None:
@@ -362,7 +367,7 @@ def _no_children(element: etree._Element, code: str) -> None:
 
 
 def _base64(element: etree._Element, *, limit: int) -> bytes:
-    """Decode the Base64 text of an element, ignoring white space; at most ``limit`` bytes."""
+    """Decode the Base64 text of an element to at most ``limit`` bytes, ignoring white space."""
     name = _local(element)
     if [key for key in element.attrib if key != "Id"] or len(element):
         raise AxisError("signature.encoding", place=_at(element), element=name)
@@ -404,6 +409,6 @@ def _at(element: etree._Element) -> Place:
 
 
 def line_of(element: etree._Element) -> int | None:
-    """Return the line of an element; 1 is the first."""
+    """Return the 1-based source line number of an XML element."""
     line: object = element.sourceline
     return line if isinstance(line, int) else None

@@ -1,9 +1,9 @@
-"""The certificate registry: which certificate may sign for which office, and when. Immutable.
+"""Provide an immutable registry of the certificates that may sign for each office.
 
-Rules R1 to R3 of authority: a certificate is bound by its SHA-256, never by a name in it; it is
-checked as of the instant of acceptance; a later revocation does not affect earlier results. A
-validated path is cached for as long as nothing in it can change, so that a package costs one
-look-up.
+It implements the rules R1 to R3 of signing authority. A certificate is bound by its SHA-256, never
+by a name in it. It is checked as of the time of acceptance. A later revocation does not affect
+earlier results. A validated path is cached for as long as nothing in it can change, so that a
+package costs one look-up.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ _ACCEPTED: Final[Mapping[SignaturePolicy, frozenset[Weakness | None]]] = {
 
 
 class CertificateState(StrEnum):
-    """The status of a certificate in the registry at an instant."""
+    """The status of a certificate in the registry at a given time."""
 
     UNREGISTERED = "unregistered"
     NOT_YET_VALID = "not-yet-valid"
@@ -51,14 +51,14 @@ class CertificateState(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Binding:
-    """A certificate may sign for an office during this period."""
+    """A period during which a certificate may sign for an office."""
 
     office_id: str
     valid_from: datetime
-    valid_to: datetime | None  #: not included; None while no end is known
+    valid_to: datetime | None  #: exclusive; None while no end is known
 
     def holds(self, at: datetime) -> bool:
-        """Return whether the certificate may sign for the office at an instant."""
+        """Return whether the certificate may sign for the office at the given time."""
         return self.valid_from <= at and (self.valid_to is None or at < self.valid_to)
 
 
@@ -69,7 +69,7 @@ class RegisteredCertificate:
     sha256: bytes
     spki_sha256: bytes
     der: bytes
-    subject: str  #: for people
+    subject: str  #: for display
     issuer: str
     serial: str  #: hexadecimal
     not_before: datetime
@@ -81,7 +81,7 @@ class RegisteredCertificate:
     bindings: tuple[Binding, ...] = ()
 
     def state(self, at: datetime) -> CertificateState:
-        """Return the status at an instant, without the authority's revocation lists."""
+        """Return the certificate's status at a given time, ignoring the authority's CRLs."""
         if at < self.registered_at:
             return CertificateState.UNREGISTERED
         if self.revoked_at is not None and self.revoked_at <= at:
@@ -94,7 +94,7 @@ class RegisteredCertificate:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SystemPolicy:
-    """Permission for a system to send weakly signed packages until an instant."""
+    """A temporary permission for a system to send weakly signed packages."""
 
     system_id: str
     policy: SignaturePolicy
@@ -103,7 +103,7 @@ class SystemPolicy:
 
 
 class Registry:
-    """The certificates, their bindings and the systems' policies at one version."""
+    """A snapshot of the registered certificates, their bindings and the signature policies."""
 
     __slots__ = ("_bindings", "_certificates", "_judge", "_policies", "material", "version")
 
@@ -130,7 +130,7 @@ class Registry:
         self._judge: PathJudge = judge_of(self.material)
 
     def replace_material(self, material: Material) -> Registry:
-        """Return the same registry with other trust material, without indexing it again."""
+        """Return a copy of the registry with different trust material, reusing its indexes."""
         other = copy(self)
         other.material, other._judge = material, judge_of(material)  # noqa: SLF001
         return other
@@ -140,7 +140,7 @@ class Registry:
         return self._certificates.get(certificate_sha256)
 
     def certificates(self) -> Iterable[RegisteredCertificate]:
-        """Return all certificates."""
+        """Return all registered certificates."""
         return self._certificates.values()
 
     def binding(self, certificate_sha256: bytes) -> tuple[Binding, ...] | None:
@@ -149,12 +149,12 @@ class Registry:
         return None if known is None else known.bindings
 
     def status(self, certificate_sha256: bytes, at: datetime) -> CertificateState:
-        """Return the status of a certificate at an instant."""
+        """Return the status of a certificate at the given time."""
         known = self._certificates.get(certificate_sha256)
         return CertificateState.UNREGISTERED if known is None else known.state(at)
 
     def policy(self, system_id: str, at: datetime) -> SignaturePolicy:
-        """Return the signature policy of a system at an instant."""
+        """Return the signature policy of a system at the given time."""
         known = self._policies.get(system_id)
         return known.policy if known and at < known.until else SignaturePolicy.STRICT
 
@@ -166,13 +166,13 @@ class Registry:
         system_id: str,
         at: datetime,
     ) -> VerifiedSignature:
-        """Return the accepted signature of a system's package: the strict or the weak one.
+        """Return a package's strict signature, or its weak signature if the policy allows it.
 
         Args:
             signature: the result of the strict profile: the signature, or an error.
             weak: the signature by the legacy rules, if there is one.
             system_id: the calling system, which may be allowed to sign weakly until a date.
-            at: the instant of acceptance.
+            at: the time of acceptance.
 
         Raises:
             AxisError: the error of the strict profile, if the system's policy does not accept the
@@ -185,14 +185,14 @@ class Registry:
         raise signature
 
     def admit(self, certificate_sha256: bytes, *, office_id: str, at: datetime) -> ValidPath:
-        """Return the valid path of a certificate that may sign for the office at an instant.
+        """Check that a certificate may sign for an office at a given time, and return its path.
 
-        Its ``sources`` are the digests of the CRLs and OCSP responses that were used (rule R3).
+        The path's ``sources`` are the digests of the CRLs and OCSP responses used (rule R3).
 
         Raises:
-            AxisError: ``certificate.unregistered``: it was not registered at that instant.
+            AxisError: ``certificate.unregistered``: the certificate was not registered then.
             CertificateRevokedError, AxisError: it is not valid then.
-            NotForOfficeError: it is not bound to the office at that instant.
+            NotForOfficeError: it is not bound to the office at that time.
             NoPathError, AxisError: no valid path leads to a trust anchor.
             AxisError: this cannot be determined now (fault OUTAGE).
         """

@@ -1,9 +1,9 @@
 """Check revocation with certificate revocation lists (CRLs, RFC 5280 §6.3).
 
-Supports complete, partitioned, indirect and delta CRLs. A CRL can be used if its ``nextUpdate`` is
-not before the instant of the check. If no CRL covers all reasons, the result is "cannot tell now",
-never "valid" (fail closed). CRLs issued after that instant are used too: a certificate that was
-revoked later was still good then.
+Complete, partitioned, indirect and delta CRLs are supported. A CRL can be used if its
+``nextUpdate`` is not before the time of the check. If no CRL covers all reasons, the status is
+unknown, never valid (fail closed). CRLs issued after that time are used too, because a certificate
+that was revoked later was still good then.
 """
 
 from __future__ import annotations
@@ -44,12 +44,12 @@ _ENTRY_PROCESSED: Final = frozenset(
         CRLEntryExtensionOID.INVALIDITY_DATE,
     }
 )
-_DEPTH: Final = 4  #: most nested revocation checks of CRL issuers
+_DEPTH: Final = 4  #: maximum nesting of revocation checks of CRL issuers
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answer:
-    """The result that a certificate was not revoked at any instant from ``since`` to ``until``."""
+    """The period in which a certificate is known not to be revoked, with the data sources."""
 
     since: datetime
     until: datetime
@@ -58,13 +58,13 @@ class Answer:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class _List:
-    """A CRL with its extensions read."""
+    """A CRL with its parsed extensions and indexed entries."""
 
     crl: x509.CertificateRevocationList
     sha256: str
     issuer: NormalName
     scope: x509.IssuingDistributionPoint | None
-    base: int | None  #: of a delta CRL: the number of the complete CRL that it extends
+    base: int | None  #: for a delta CRL, the number of the complete CRL that it extends
     number: int | None
     authority_key_id: bytes | None
     entries: dict[tuple[NormalName, int], x509.RevokedCertificate]
@@ -82,7 +82,7 @@ class _State:
 
 
 class PathFinder(Protocol):
-    """Validates the path of a certificate that signed a CRL."""
+    """An interface for validating the path of a certificate that signed a CRL."""
 
     def find(
         self,
@@ -97,22 +97,22 @@ class PathFinder(Protocol):
 
 
 class Revocation:
-    """Revocation checks with the CRLs of one :class:`~axis.trust.material.Material`."""
+    """A revocation checker that uses the CRLs and OCSP responses of some trust material."""
 
     def __init__(self, material: Material, paths: PathFinder) -> None:
         self._paths = paths
         self._authorities = paths.authorities
         self._lists: dict[NormalName, list[_List]] = {}
-        usable = [read for read in map(_read, material.crls) if read is not None]
+        usable = [parsed for parsed in map(_read, material.crls) if parsed is not None]
         # The first list that covers a certificate decides, so an older copy must not come first.
-        for read in sorted(usable, key=lambda read: read.this_update, reverse=True):
-            self._lists.setdefault(read.issuer, []).append(read)
+        for parsed in sorted(usable, key=lambda read: read.this_update, reverse=True):
+            self._lists.setdefault(parsed.issuer, []).append(parsed)
         #: The usable CRLs by their SHA-256 in hexadecimal digits.
-        self.crls = {read.sha256: read.crl for read in usable}
+        self.crls = {parsed.sha256: parsed.crl for parsed in usable}
         self.answers = OcspAnswers(material.answers, material.stored_answers)
 
     def copy_for(self, paths: PathFinder) -> Revocation:
-        """Return the checks for a judge whose material differs only in its stored responses."""
+        """Return a copy for a path validator that differs only in its stored OCSP responses."""
         other = copy(self)
         other._paths = paths  # noqa: SLF001
         other.answers = self.answers.replace_stored(paths.material.stored_answers)
@@ -128,10 +128,10 @@ class Revocation:
         *,
         accept_later_responses: bool = False,
     ) -> Answer:
-        """Return normally if a certificate was not revoked at an instant.
+        """Check that a certificate was not revoked at a given time, and return the evidence.
 
         Raises:
-            CertificateRevokedError: it was revoked.
+            CertificateRevokedError: the certificate was revoked.
             AxisError: ``certificate.revocation-unknown``: no available OCSP response or CRL gives
                 the status.
         """
@@ -169,7 +169,10 @@ class Revocation:
         at: datetime,
         busy: frozenset[bytes],
     ) -> None:
-        """Check every complete CRL of a distribution point; None: the issuer's (§6.3.3)."""
+        """Check a certificate against each complete CRL of a distribution point (§6.3.3).
+
+        If ``point`` is None, the CRLs of the certificate's issuer are used.
+        """
         for crl in self._candidates(link, point):
             if crl.base is not None:
                 continue
@@ -227,7 +230,7 @@ class Revocation:
         at: datetime,
         busy: frozenset[bytes],
     ) -> _List | None:
-        """Return the newest delta that extends a complete CRL (§6.3.3 c)."""
+        """Return the newest delta CRL that extends a complete CRL (§6.3.3 c)."""
         deltas = [
             delta
             for delta in self._lists.get(base.issuer, ())
@@ -298,7 +301,7 @@ def _reason(entry: x509.RevokedCertificate) -> x509.ReasonFlags:
 def _covered(
     crl: _List, link: Link, point: x509.DistributionPoint | None
 ) -> frozenset[x509.ReasonFlags] | None:
-    """Return the reasons that a CRL covers for a certificate; None: it does not apply."""
+    """Return the revocation reasons that a CRL covers, or None if the CRL does not apply."""
     scope = crl.scope
     indirect = scope is not None and scope.indirect_crl
     if point is not None and point.crl_issuer:
@@ -366,7 +369,7 @@ def _point_names(
 
 
 def is_supported(crl: x509.CertificateRevocationList) -> bool:
-    """Return whether a CRL has a ``nextUpdate``, and all that it needs can be processed."""
+    """Return whether a CRL has a ``nextUpdate`` and no unsupported critical extension."""
     return _read(crl) is not None
 
 
@@ -420,7 +423,10 @@ def _read_der(der: bytes) -> _List | None:
 def _entries(
     crl: x509.CertificateRevocationList, issuer: NormalName, *, indirect: bool
 ) -> dict[tuple[NormalName, int], x509.RevokedCertificate] | None:
-    """Return the entries by (issuer, serial); None if one has an unsupported critical extension."""
+    """Index the entries of a CRL by issuer and serial number.
+
+    Return None if an entry has an unsupported critical extension.
+    """
     entries: dict[tuple[NormalName, int], x509.RevokedCertificate] = {}
     current = issuer
     for entry in crl:

@@ -1,4 +1,4 @@
-"""The role that each command requires, to change something or to show documents."""
+"""Define the role that each command requires to change data or to show documents."""
 
 from __future__ import annotations
 
@@ -8,16 +8,19 @@ from typing import Final
 
 
 class Role(StrEnum):
-    """A role; one account can have several. Each includes ``READER``."""
+    """A role of an administrator account.
+
+    An account can have several roles. Every role includes ``READER``.
+    """
 
     READER = "reader"  #: documents: search, trace, lists of deliveries; changes nothing
     OPERATOR = "operator"  #: documents and deliveries: send, retry, park, redirect …
     REGISTRAR = "registrar"  #: offices, groups, systems, certificates, policies
-    KEEPER = "keeper"  #: keys and credentials, and what is kept or removed
+    KEEPER = "keeper"  #: keys, credentials, retention and deletion
     ADMINISTRATOR = "administrator"  #: the roles of accounts; changes nothing else
 
 
-#: Command → required role. A command that is not listed changes nothing that others see.
+#: Command → required role. An unlisted command changes nothing that other users see.
 DUTIES: Final[Mapping[str, Role]] = {
     "send": Role.OPERATOR,
     "fetch": Role.OPERATOR,
@@ -84,15 +87,15 @@ DUTIES: Final[Mapping[str, Role]] = {
     "admin remove": Role.ADMINISTRATOR,
 }
 
-#: Command that shows documents, who sends what to whom, or who did what with them → required role.
-#: Each run is recorded.
+#: Command → required role, for commands that show documents, their senders and recipients, or the
+#: actions taken on them. Each run is recorded.
 READS: Final[Mapping[str, Role]] = {
     "inbox": Role.READER,
     "fetch": Role.READER,
     "trace": Role.READER,
     "search": Role.READER,
     "stuck": Role.READER,
-    # Without --yes, these six list deliveries; with it, they are recorded as acts.
+    # Without --yes, these six list deliveries; with it, they are recorded as operator actions.
     "retry": Role.READER,
     "release": Role.READER,
     "park": Role.READER,
@@ -102,10 +105,10 @@ READS: Final[Mapping[str, Role]] = {
     "reconcile": Role.READER,
     "receipt get": Role.READER,
     "type unsynced": Role.READER,
-    "type league": Role.READER,  # who was asked for one report or task
+    "type league": Role.READER,  # shows the offices asked for a report or task
     "ledger list": Role.READER,
     "ledger show": Role.READER,
-    "admin acts": Role.READER,  # arguments and reasons name documents and people
+    "admin acts": Role.READER,  # arguments and reasons name documents and users
     "admin requests": Role.READER,
     "system webhook show": Role.READER,  # the address may be a secret
     "system webhook test": Role.READER,
@@ -115,22 +118,22 @@ READS: Final[Mapping[str, Role]] = {
 
 
 def may(roles: Mapping[str, Collection[Role]], account: str, role: Role) -> bool:
-    """Return whether an account has ``role``.
+    """Return whether an account has the given role.
 
     Args:
         roles: account → its roles; while it is empty, every account has every role.
         account: the operating system account.
         role: the role that the command requires.
     """
-    has = roles.get(account, ())
-    return not roles or role in has or (role is Role.READER and bool(has))
+    granted = roles.get(account, ())
+    return not roles or role in granted or (role is Role.READER and bool(granted))
 
 
 def asks_for_two(command: str, words: Iterable[str]) -> bool:
-    """Return whether a second person must approve a command.
+    """Return whether a command requires approval by a second administrator.
 
     Args:
-        command: such as ``cert revoke``.
-        words: commands, or nouns that stand for all their commands.
+        command: the command name, such as ``cert revoke``.
+        words: the commands, or whole command groups, that require approval.
     """
     return any(command == word or command.startswith(f"{word} ") for word in words)

@@ -33,16 +33,16 @@ _REFERENCE: Final = re.compile(
 
 
 def compare(skeleton: Skeleton, verified: VerifiedSignature, first: SignedForms) -> None:
-    """Return normally if this reading gives the same canonical bytes as the first verification.
+    """Check that the second verifier computes the same canonical bytes as the first.
 
     Args:
         skeleton: the exact bytes received, with marks in place of large attachments.
-        verified: what the first verification found.
+        verified: the result of the first verification.
         first: the canonical bytes of the first verification.
 
     Raises:
-        AxisError: ``signature.verifiers-disagree``: it does not, or the bytes cannot be read this
-            way.
+        AxisError: ``signature.verifiers-disagree``: the bytes differ, or the second verifier cannot
+            parse the package.
     """
     try:
         reason = _difference(_Reading(skeleton, verified.shape), verified, first)
@@ -54,14 +54,14 @@ def compare(skeleton: Skeleton, verified: VerifiedSignature, first: SignedForms)
 
 
 def read_again(body: bytes, verified: VerifiedSignature) -> None:
-    """Return normally if the signature is valid in this reading, with all digests computed again.
+    """Verify a signature completely with the second verifier, recomputing all digests.
 
     Only the result of the first verification is used, for comparison; :func:`compare` gives the
     same assurance at a fraction of the cost.
 
     Raises:
-        AxisError: ``signature.verifiers-disagree``: it does not, or the bytes cannot be read this
-            way.
+        AxisError: ``signature.verifiers-disagree``: the signature is invalid, or the second
+            verifier cannot parse the package.
     """
     try:
         reason = _refusal(_Reading(Skeleton(body, ()), verified.shape), verified)
@@ -74,7 +74,7 @@ def read_again(body: bytes, verified: VerifiedSignature) -> None:
 
 
 class _Reading:
-    """The canonical bytes and the signature's parts, derived from the tokens."""
+    """A package's canonical bytes and signature elements, derived from its XML tokens."""
 
     def __init__(self, skeleton: Skeleton, shape: Shape) -> None:
         read = tokens(skeleton.skeleton)
@@ -124,11 +124,11 @@ class _Reading:
         return _decoded(self.texts[number])
 
     def certificates(self) -> list[bytes]:
-        """Return the certificates that it names."""
+        """Return the certificates that are embedded in the signature."""
         return [_decoded(self.texts[number]) for number in self.plan.certificates]
 
     def contents(self) -> dict[str, str | int]:
-        """Return the attachments by ContentId: the Base64 text, or the number of its mark."""
+        """Return each attachment's Base64 text, or its placeholder number, by ContentId."""
         first, last = self.whole
         contents: dict[str, str | int] = {}
         name = ""
@@ -146,15 +146,15 @@ class _Reading:
         return contents
 
 
-def _difference(reading: _Reading, verified: VerifiedSignature, first: SignedForms) -> str | None:
-    """Return where this reading and the first verification differ, or None."""
-    if reading.certificates() != [verified.certificate_der]:
+def _difference(package: _Reading, verified: VerifiedSignature, first: SignedForms) -> str | None:
+    """Describe the first difference between the two verifiers, or return None."""
+    if package.certificates() != [verified.certificate_der]:
         return "another certificate"
-    if reading.value() != first.value:
+    if package.value() != first.value:
         return "another value"
-    if reading.signed_info() != first.signed_info:
+    if package.signed_info() != first.signed_info:
         return "another canonical form of SignedInfo"
-    if reading.covered() != first.covered:
+    if package.covered() != first.covered:
         return "another canonical form of what is signed"
     references = _REFERENCE.findall(first.signed_info)
     if len(references) != 1 + len(verified.attachments):
@@ -167,7 +167,7 @@ def _difference(reading: _Reading, verified: VerifiedSignature, first: SignedFor
         return "another digest of what is signed"
     if verified.shape is not Shape.MANIFEST:
         return None
-    contents = reading.contents()
+    contents = package.contents()
     if contents.keys() != first.contents.keys():
         return "other attachments"
     for attachment in verified.attachments:
@@ -175,50 +175,50 @@ def _difference(reading: _Reading, verified: VerifiedSignature, first: SignedFor
         if content is None:
             continue  # it is sent separately
         if isinstance(content, int) and attachment.digest_name == "sha256":
-            actual = reading.skeleton.content(content).sha256
+            actual = package.skeleton.content(content).sha256
         else:
-            actual = _digest_of(reading, content, attachment.digest_name)
+            actual = _digest_of(package, content, attachment.digest_name)
         if actual != attachment.digest or digests[f"cid:{attachment.content_id}"] != actual:
             return f"another digest of cid:{attachment.content_id}"
     return None
 
 
-def _refusal(reading: _Reading, verified: VerifiedSignature) -> str | None:
-    """Return why the signature is invalid in this reading, or None."""
-    if reading.certificates() != [verified.certificate_der]:
+def _refusal(package: _Reading, verified: VerifiedSignature) -> str | None:
+    """Return the reason why the second verifier finds the signature invalid, or None."""
+    if package.certificates() != [verified.certificate_der]:
         return "another certificate"
-    signed_info = reading.signed_info()
+    signed_info = package.signed_info()
     key = read_der(verified.certificate_der).key
-    if not is_signature(METHODS[verified.algorithm], key, reading.value(), signed_info):
+    if not is_signature(METHODS[verified.algorithm], key, package.value(), signed_info):
         return "the value does not fit SignedInfo"
     references = _REFERENCE.findall(signed_info)
     if len(references) != 1 + len(verified.attachments):
         return f"{len(references)} references"
-    apart = {attachment.content_id for attachment in verified.apart}
-    contents = reading.contents()
+    detached = {attachment.content_id for attachment in verified.apart}
+    contents = package.contents()
     for uri, _, method, value in references:
         name = DIGESTS[method.decode()]
         if uri.startswith(b"cid:"):
             content_id = plain_text(uri[4:])
-            if content_id not in contents and content_id in apart:
+            if content_id not in contents and content_id in detached:
                 continue
-            actual = _digest_of(reading, contents[content_id], name)
+            actual = _digest_of(package, contents[content_id], name)
         else:
-            actual = hashlib.new(name, reading.covered()).digest()
+            actual = hashlib.new(name, package.covered()).digest()
         if actual != _decoded(value):
             return f"another digest of {uri.decode(errors='replace')}"
     return None
 
 
 def _decoded(text: bytes) -> bytes:
-    """Return the bytes of a Base64 text; Java's XML Signature breaks its lines with ``&#13;``."""
+    """Decode Base64 text, allowing the ``&#13;`` line breaks that Java's XML Signature writes."""
     return b64decode(plain_text(text))
 
 
-def _digest_of(reading: _Reading, content: str | int, name: str) -> bytes:
+def _digest_of(package: _Reading, content: str | int, name: str) -> bytes:
     hasher = hashlib.new(name)
     pieces = (
-        decode_pieces(content) if isinstance(content, str) else reading.skeleton.decoded(content)
+        decode_pieces(content) if isinstance(content, str) else package.skeleton.decoded(content)
     )
     for piece in pieces:
         hasher.update(piece)

@@ -1,7 +1,7 @@
-"""Sign a package in one of the two shapes of the signature profile.
+"""Sign a package, either as a whole or through its manifest.
 
-A placeholder or old signature is removed, and so are comments, which the axis refuses and which are
-not signed; nothing else in the document changes.
+A placeholder or old signature is removed. So are comments, which the axis refuses and which are not
+signed. Nothing else in the document changes.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ class Signer:
     def load(
         cls, certificate: Path | str, key: Path | str, *, password: bytes | None = None
     ) -> Signer:
-        """Return the signer of a certificate and its key, in PEM or P12 files.
+        """Load a signer from a certificate and its key in PEM or P12 files.
 
         Raises:
             AxisError: ``certificate.unreadable``, ``key.unreadable`` or ``key.permissions``.
@@ -59,12 +59,12 @@ class Signer:
         return signer_of(load_key(Path(key), password=password), found)
 
     def sign(self, unsigned: bytes, apart: Mapping[str, Path] | None = None) -> bytes:
-        """Return the signed package; keep these bytes, since signing again gives others.
+        """Sign a package and return its bytes, which must be kept because re-signing changes them.
 
         Args:
             unsigned: the package.
-            apart: files by ContentId of the attachments to send separately, before the package;
-                what the package contains of them is removed.
+            apart: the files of the detached attachments by ContentId, to be uploaded before the
+                package. Their content is removed from the package.
 
         Raises:
             AxisError: ``signature.not-signable`` or ``signature.attachment``, as for :func:`sign`.
@@ -79,7 +79,7 @@ class Signer:
 
 
 def signer_of(key: PrivateKey, certificate: Certificate, *, pss: bool = False) -> Signer:
-    """Return a signer; the key determines the method: SHA-256, or SHA-384 for P-384.
+    """Create a signer for a key and certificate, using SHA-256, or SHA-384 for a P-384 key.
 
     Raises:
         AxisError: ``key.unreadable``: the key does not belong to the certificate.
@@ -129,8 +129,8 @@ def sign(
     Args:
         unsigned: the package.
         signer: the signing key.
-        shape: what the signature covers.
-        apart: in the manifest shape, SHA-256 by ContentId of attachments that are sent separately.
+        shape: whether the signature covers the whole document or the manifest.
+        apart: for the manifest shape, the SHA-256 of each detached attachment by ContentId.
 
     Raises:
         AxisError: ``signature.not-signable``: it is not well-formed, has a document type or
@@ -165,9 +165,9 @@ def sign(
 
 
 def sign_again(package: bytes, signer: Signer) -> bytes:
-    """Sign a changed package in the shape of its old signature.
+    """Re-sign a modified package with the same coverage as its previous signature.
 
-    The digests of attachments that travel apart are taken from the old signature.
+    The digests of detached attachments are taken from the previous signature.
 
     Raises:
         AxisError: ``signature.not-signable``, as for :func:`sign`.
@@ -191,7 +191,7 @@ def sign_again(package: bytes, signer: Signer) -> bytes:
 
 
 def _without(unsigned: bytes, names: Collection[str]) -> bytes:
-    """Return a package without the content of some attachments."""
+    """Return a package with the content of the named attachments removed."""
     root = _parse(unsigned)
     for encoded in root.findall(f"{{{QCVN}}}AttachmentEncoded"):
         for attachment in encoded.findall(f"{{{QCVN}}}Attachment"):
@@ -223,7 +223,7 @@ def _parse(unsigned: bytes) -> etree._Element:
         try:
             prescan(unsigned)
             parse_tree(unsigned)
-        except EnvelopeError as found:  # it says what the file is
+        except EnvelopeError as found:  # this error identifies the file type
             facts |= {"problem": found.code, **found.facts}
             place = found.place
         raise AxisError("signature.not-signable", place=place, **facts) from error

@@ -34,17 +34,17 @@ _LOCATION: Final = f"./{ENVELOPE}/{HEADER}/"
 
 
 def check_with_signxml(body: bytes, verified: VerifiedSignature) -> None:
-    """Return normally if signxml accepts the signature for the same certificate and references.
+    """Check that signxml accepts the signature with the same certificate and references.
 
-    Ed25519 signatures and packages with separately sent attachments are not checked, because
-    signxml does not support them.
+    Ed25519 signatures and packages with detached attachments are not checked, because signxml does
+    not support them.
 
     Args:
         body: the exact bytes received.
         verified: the result of the first verification.
 
     Raises:
-        AxisError: ``signature.verifiers-disagree``: signxml refuses it.
+        AxisError: ``signature.verifiers-disagree``: signxml refuses the signature.
     """
     if METHODS[verified.algorithm].family is Family.ED25519:
         return

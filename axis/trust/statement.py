@@ -1,4 +1,4 @@
-"""Sign and verify the trust statement, in which an axis tells an agent whom it trusts.
+"""Sign and verify the trust statement that delivers an axis's trust material to an agent.
 
 The statement is JSON. A signed note (C2SP signed-note) by the key of the ledger contains its
 SHA-256 and a nonce from the agent, so that neither a proxy nor a replay can change an agent's trust
@@ -36,7 +36,7 @@ class SignedStatement(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def sign_statement(statement: TrustStatement, signer: NoteSigner, *, nonce: str) -> SignedStatement:
-    """Return the statement, signed for the request with this nonce."""
+    """Sign a trust statement together with the nonce of the request."""
     body = msgspec.json.encode(statement).decode()
     text = _build_note_text(body, nonce)
     return SignedStatement(
@@ -47,12 +47,13 @@ def sign_statement(statement: TrustStatement, signer: NoteSigner, *, nonce: str)
 def verify_statement(
     signed: SignedStatement, key: VerifierKey, *, nonce: str, office: str
 ) -> TrustStatement:
-    """Return a statement if the key signed it in response to this request.
+    """Verify that a trust statement was signed for this request, and return it.
 
     The caller must still verify the CRLs and OCSP responses, as path validation does.
 
     Raises:
-        AxisError: ``certificate.statement-invalid``: it is not authentic, or for another request.
+        AxisError: ``certificate.statement-invalid``: the statement is not authentic or belongs to
+            another request.
     """
     try:
         note = parse_note(signed.note)

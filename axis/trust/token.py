@@ -35,7 +35,7 @@ _LOCK: Final = threading.Lock()
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TokenKey:
-    """A private key in a token, with the function that signs with it."""
+    """A private key in a PKCS#11 token, with its signing function."""
 
     public: alg.PublicKey
     algorithm: str  #: the URI of its signature method
@@ -74,7 +74,7 @@ def open_token_key(
 
 
 class _TokenConnection:
-    """A session with one key, which is opened again after it was lost."""
+    """A PKCS#11 session for one key that reconnects if the session is lost."""
 
     #: How often a library was initialized again, which invalidates the handles of all sessions.
     _resets: ClassVar[int] = 0
@@ -117,7 +117,7 @@ class _TokenConnection:
         return key
 
     def sign(self, data: bytes) -> bytes:
-        """Return a signature, from a new session if the current one fails.
+        """Sign data with the token, opening a new session if the current session fails.
 
         Raises:
             TokenUnavailableError: the token cannot be used now.
@@ -200,7 +200,7 @@ def _explain_failure(error: RuntimeError) -> TokenUnavailableError:
 
 
 def signer_of_token(key: TokenKey, certificate: Certificate) -> Signer:
-    """Return a signer of packages whose key is in a token.
+    """Create a package signer that uses a key in a PKCS#11 token.
 
     Raises:
         AxisError: ``key.unreadable``: the key does not belong to the certificate.

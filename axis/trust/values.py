@@ -1,4 +1,4 @@
-"""Value types: the results of verifying a signature."""
+"""Value types for the results of signature verification."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ import msgspec
 
 
 class Shape(StrEnum):
-    """What the references of a signature cover."""
+    """The coverage of a package signature: the whole document, or the manifest."""
 
     WHOLE = "whole"  #: the whole document without the signature
     MANIFEST = "manifest"  #: the envelope by its Id, each attachment by the digest of its bytes
 
 
 class Weakness(StrEnum):
-    """Why an accepted signature is weaker than the strict profile requires."""
+    """The reasons why an accepted signature is weaker than the strict profile requires."""
 
     SHA1 = "legacy-sha1"
     UNSIGNED = "legacy-unsigned"
@@ -47,12 +47,12 @@ class VerifiedSignature(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def apart(self) -> tuple[SignedAttachment, ...]:
-        """The signed attachments that are sent separately; their bytes must still be compared."""
+        """The signed detached attachments, whose bytes must still be compared with the digests."""
         return tuple(attachment for attachment in self.attachments if not attachment.inline)
 
 
 class SignedForms(msgspec.Struct, frozen=True, gc=False):
-    """The canonical bytes of the first verification, for comparison by the second reading.
+    """The canonical bytes of the first verification, for comparison by the second verifier.
 
     Large texts of attachments are represented by the marks of the skeleton.
     """

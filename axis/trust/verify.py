@@ -9,10 +9,10 @@ Steps, in this order; the first failure refuses the package:
 5. In the manifest shape: manifest, signed references and attachments match one to one, and every
    attachment inside the package has the signed digest.
 
-What the caller must still do: check the certificate (:mod:`axis.trust.registry`), compare the
-attachments that are sent separately, and read fields only from this tree. In the whole shape, any
-part of it may be used; in the manifest shape, only ``edXMLEnvelope``, and the content of
-attachments by the ContentId in the manifest.
+The caller must still check the certificate (:mod:`axis.trust.registry`), compare the detached
+attachments, and read fields only from this tree. In the whole shape, any part of the tree may be
+used. In the manifest shape, only ``edXMLEnvelope`` may be used, and the content of attachments by
+the ContentId in the manifest.
 """
 
 from __future__ import annotations
@@ -63,13 +63,13 @@ def verify_forms(
     skeleton: Skeleton | None = None,
     apart: Mapping[str, Mapping[str, bytes]] | None = None,
 ) -> tuple[VerifiedSignature, SignedForms]:
-    """Verify the signature of a package; the tree is not modified.
+    """Verify a package's signature without modifying the tree, also returning the signed bytes.
 
     Args:
         root: the ``edXML`` element of the whole document, or of its skeleton.
         skeleton: if ``root`` is a skeleton, the texts that its marks stand for.
-        apart: known digests of separately sent attachments, by ContentId without ``cid:`` and by
-            digest name.
+        apart: known digests of detached attachments, by ContentId without ``cid:`` and by digest
+            name.
 
     Returns:
         The signature, and the input of :func:`axis.trust.second_verifier.compare`.
@@ -87,7 +87,10 @@ def verify_steps(
     skeleton: Skeleton | None = None,
     apart: Mapping[str, Mapping[str, bytes]] | None = None,
 ) -> Steps[tuple[VerifiedSignature, SignedForms]]:
-    """Verify like :func:`verify_forms`, with a pause after each step."""
+    """Verify a package's signature as a generator that yields after each step.
+
+    The result is the same as that of :func:`verify_forms`.
+    """
     claim = claim_of(root)
     yield
     certificate = read_der(claim.certificate_der)
@@ -186,8 +189,8 @@ def _verify_attachments(
         if content_id not in signed or content_id in inline:
             reason = "it came twice" if content_id in inline else "it is neither listed nor signed"
             raise AxisError("signature.attachment", content_id=content_id, reason=reason)
-        shown = attachment.findtext(_NAME)
-        if shown is not None and shown != names[content_id]:
+        inline_name = attachment.findtext(_NAME)
+        if inline_name is not None and inline_name != names[content_id]:
             raise AxisError(
                 "signature.attachment",
                 content_id=content_id,
@@ -214,7 +217,7 @@ def _verify_attachments(
 
 
 def _inline(root: etree._Element, envelope: etree._Element) -> list[etree._Element]:
-    """Return the attachments in the package; nothing else may be outside the envelope."""
+    """Return the inline attachments, refusing any other content outside the envelope."""
     attachments: list[etree._Element] = []
     _refuse_uncovered(root, root.attrib)
     for part in root:

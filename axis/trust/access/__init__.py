@@ -1,7 +1,7 @@
 """Authenticate calling systems by token, shared secret or certificate, and check their scopes.
 
-This package is pure; the tables are in :mod:`axis.store.access`. A credential belongs to a system,
-never to an office: the directory knows for which offices a system sends and receives.
+The tables are in :mod:`axis.store.access`. A credential belongs to a system, never to an office.
+The directory records the offices for which a system sends and receives.
 """
 
 from __future__ import annotations

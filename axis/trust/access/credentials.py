@@ -1,4 +1,4 @@
-"""All credentials at one version, in memory and immutable, for the check of every API request."""
+"""Authenticate API requests against an immutable in-memory snapshot of all credentials."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _NO_DIGEST: Final = bytes(32)
 
 
 class Credentials:
-    """All credentials at one version of the database."""
+    """An in-memory snapshot of all API credentials at one database version."""
 
     __slots__ = ("_certificates", "_secrets", "_tokens", "version")
 
@@ -37,7 +37,7 @@ class Credentials:
             self._secrets[secret.system_id].append(secret)
 
     def by_token(self, text: str, at: datetime) -> Caller:
-        """Return the system that a bearer token belongs to.
+        """Authenticate a system by its bearer token.
 
         Raises:
             AxisError: ``access.denied``: the token is unknown.
@@ -60,7 +60,7 @@ class Credentials:
         )
 
     def by_certificate(self, sha256: bytes, at: datetime) -> Caller:
-        """Return the system of a client certificate, which the TLS layer has already verified.
+        """Authenticate a system by a client certificate that the TLS layer has verified.
 
         Raises:
             AxisError: ``access.denied``: the certificate is not bound to a system.
@@ -84,5 +84,5 @@ class Credentials:
         )
 
     def secrets_of(self, system_id: str, at: datetime) -> Sequence[SharedSecret]:
-        """Return the valid shared secrets of a system; during a rotation there are two."""
+        """Return the valid shared secrets of a system, of which there are two during a rotation."""
         return [secret for secret in self._secrets.get(system_id, ()) if secret.term.holds(at)]

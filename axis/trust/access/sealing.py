@@ -14,33 +14,33 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from axis.errors import AxisError
 
 KEY_BYTES: Final = 32
-#: Minimum length: existing systems have short secrets; those that the axis creates are longer.
+#: The minimum length is low because existing systems have short secrets. Generated ones are longer.
 LEAST_BYTES: Final = 12
 _NONCE_BYTES: Final = 12
 
 
 def demand_strong(secret: bytes) -> None:
-    """Return normally if a secret provided by an operator is long enough.
+    """Raise an error if a shared secret provided by an operator is too short.
 
     Raises:
-        AxisError: ``access.secret-weak``: it is too short.
+        AxisError: ``access.secret-weak``: the secret is too short.
     """
     if len(secret) < LEAST_BYTES:
         raise AxisError("access.secret-weak", expected=LEAST_BYTES, got=len(secret))
 
 
 def seal_secret(key: bytes, secret: bytes, *, secret_id: str, system_id: str) -> bytes:
-    """Encrypt a secret; return nonce and ciphertext."""
+    """Encrypt a shared secret and return the nonce followed by the ciphertext."""
     nonce = secrets.token_bytes(_NONCE_BYTES)
     return nonce + AESGCM(key).encrypt(nonce, secret, _associated_data(secret_id, system_id))
 
 
 def open_secret(key: bytes, sealed: bytes, *, secret_id: str, system_id: str) -> bytes:
-    """Decrypt a secret.
+    """Decrypt a stored shared secret.
 
     Raises:
-        AxisError: ``access.secret-unreadable``: encrypted with another key, for another system, or
-            modified.
+        AxisError: ``access.secret-unreadable``: the secret was modified, or was encrypted with
+            another key or for another system.
     """
     nonce, rest = sealed[:_NONCE_BYTES], sealed[_NONCE_BYTES:]
     try:

@@ -22,7 +22,7 @@ _FORM: Final = re.compile(r"axt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})", re.ASCII)
 
 
 class Minted(NamedTuple):
-    """A new token; the text is shown once and never stored."""
+    """A newly generated bearer token, whose text is shown once and never stored."""
 
     id: str
     text: str
@@ -30,14 +30,14 @@ class Minted(NamedTuple):
 
 
 class Presented(NamedTuple):
-    """A token presented by a caller: its id and the hash of its secret."""
+    """The id and secret hash of a bearer token presented by a caller."""
 
     id: str
     digest: bytes
 
 
 def mint() -> Minted:
-    """Return a new token."""
+    """Generate a new bearer token."""
     secret = base64.urlsafe_b64encode(secrets.token_bytes(SECRET_BYTES)).rstrip(b"=").decode()
     digest = hashlib.sha256(secret.encode()).digest()
     token_id = id_of(digest)
@@ -45,12 +45,12 @@ def mint() -> Minted:
 
 
 def id_of(digest: bytes) -> str:
-    """Return the id of a new token, so that who makes one has to send only its digest."""
+    """Derive a token's id from its digest, so that its creator needs to send only the digest."""
     return digest[:ID_BYTES].hex()
 
 
 def parse_token(text: str) -> Presented:
-    """Parse a token.
+    """Parse a bearer token into its id and the hash of its secret.
 
     Raises:
         AxisError: ``access.denied``: the text is not in the form of a token.

@@ -1,4 +1,4 @@
-"""Value types: credentials of systems, their scopes, and the authenticated caller."""
+"""Value types for the credentials of systems, their scopes and the authenticated caller."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from axis.errors import AxisError
 class Scope(StrEnum):
     """The permissions of a credential."""
 
-    SEND = "send"  #: submit packages and follow what was sent
+    SEND = "send"  #: submit packages and track their deliveries
     RECEIVE = "receive"  #: the mailbox: list, fetch, confirm, refuse
     DIRECTORY = "directory"  #: read the list of offices
     STATISTICS = "statistics"  #: statistics of all offices; never granted by default
@@ -41,7 +41,7 @@ class Caller:
     until: datetime | None = None  #: when the credential ends, if that is known
 
     def demand(self, scope: Scope) -> None:
-        """Return normally if the caller has this scope.
+        """Raise an error unless the caller has the given scope.
 
         Raises:
             AxisError: ``access.scope``: its credential does not have the scope.
@@ -59,21 +59,21 @@ class Term:
     revoked_at: datetime | None = None
 
     def holds(self, at: datetime) -> bool:
-        """Return whether the credential is valid at an instant."""
+        """Return whether the credential is valid at the given time."""
         return self.until is None or at < self.until
 
     @property
     def until(self) -> datetime | None:
-        """The first instant at which it is no longer valid."""
+        """The time at which the credential expires or was revoked, whichever is earlier."""
         ends = [end for end in (self.expires_at, self.revoked_at) if end is not None]
         return min(ends, default=None)
 
     def demand(self, at: datetime, credential: str) -> None:
-        """Return normally if the credential is valid at an instant.
+        """Raise an error unless the credential is valid at the given time.
 
         Raises:
-            AxisError: ``access.expired``: it has expired; raise this only if the caller proved to
-                know its secret.
+            AxisError: ``access.expired``: the credential has expired. Raise this only after the
+                caller has proved that it knows the secret.
         """
         if self.until is not None and at >= self.until:
             raise AxisError(
@@ -98,7 +98,7 @@ class Token:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SharedSecret:
-    """A shared secret for signing request headers, encrypted as stored."""
+    """An encrypted, stored shared secret for signing request headers."""
 
     id: str
     system_id: str

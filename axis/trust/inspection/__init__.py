@@ -1,1 +1,1 @@
-"""Examine packages: parse the envelope and verify the signature, in isolated processes."""
+"""Parse package envelopes and verify their signatures in isolated processes."""

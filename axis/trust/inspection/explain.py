@@ -1,4 +1,4 @@
-"""Examine one package step by step and report every step, for vendors who debug their software.
+"""Inspect a package and report each step, for vendors who debug their software.
 
 The steps use the same functions as the relay, in the same order; a pinned certificate or a set of
 trust anchors replaces the certificate registry.
@@ -37,17 +37,17 @@ _T = TypeVar("_T")
 
 
 class Outcome(StrEnum):
-    """The result of a step, or of the whole examination (ETSI EN 319 102-1 §5.1.3)."""
+    """The result of one step or of a whole inspection (ETSI EN 319 102-1 §5.1.3)."""
 
     PASSED = "passed"
-    FAILED = "failed"  #: these bytes can never pass
-    INDETERMINATE = "indeterminate"  #: cannot tell now
+    FAILED = "failed"  #: the package can never be accepted
+    INDETERMINATE = "indeterminate"  #: the result cannot be determined now
     SKIPPED = "skipped"  #: an earlier step failed, or the step was not requested
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Step:
-    """One step of the examination."""
+    """The name and result of one step of a package inspection."""
 
     name: str
     outcome: Outcome
@@ -56,14 +56,14 @@ class Step:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Report:
-    """All steps in order, and the overall result."""
+    """The ordered steps and the overall result of a package inspection."""
 
     steps: tuple[Step, ...]
     signature: VerifiedSignature | None = None
 
     @property
     def verdict(self) -> Outcome:
-        """The overall result."""
+        """The overall result of the inspection."""
         outcomes = {step.outcome for step in self.steps}
         for outcome in (Outcome.FAILED, Outcome.INDETERMINATE):
             if outcome in outcomes:
@@ -101,17 +101,17 @@ def explain(
     apart: Mapping[str, Mapping[str, bytes]] | None = None,
     types: Types = EDXML_ONLY,
 ) -> Report:
-    """Examine the exact bytes of a package and report every step.
+    """Inspect the exact bytes of a package and report the result of each step.
 
     Args:
         body: the package.
-        at: the instant of acceptance, at which the certificate must be valid.
+        at: the time of acceptance, at which the certificate must be valid.
         limits: the limits of a package.
         material: trust anchors, intermediates and revocation data for the certificate's path.
-        pinned: the only accepted signing certificate, whose path is then not checked; or why it
-            cannot be used.
-        apart: digests of separately sent attachments, by ContentId and digest name.
-        types: reads messages of other types than edXML's own.
+        pinned: the only accepted signing certificate, whose path is then not checked, or the error
+            that makes it unusable.
+        apart: the digests of detached attachments, by ContentId and digest name.
+        types: the reader for message types other than those of edXML.
         signxml: whether to verify the signature with the library signxml too, unlike the relay.
     """
     run = _Run()
@@ -141,7 +141,7 @@ def report_oversized(error: AxisError) -> Report:
 
 
 class _Run:
-    """Runs and collects steps; after the first failure the remaining ones are skipped."""
+    """A runner that records inspection steps and skips all steps after the first failure."""
 
     def __init__(self) -> None:
         self._steps: dict[str, Step] = {}

@@ -24,19 +24,19 @@ from axis.trust.verify import verify_steps
 
 
 class Inspection(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """A valid envelope, with its verified signature or the reason why it is invalid."""
+    """A valid envelope with either its verified signature or the signature's error."""
 
     envelope: Envelope
     signature: VerifiedSignature | AxisError
-    #: the signature by legacy rules, if it fails the strict ones
+    #: the signature as verified by the legacy rules, if it fails the strict rules
     weak: VerifiedSignature | None = None
-    attachments: tuple[ScreenedAttachment, ...] = ()  #: those inside the package
+    attachments: tuple[ScreenedAttachment, ...] = ()  #: the attachments inside the package
 
     def verified(self) -> VerifiedSignature:
         """Return the verified signature.
 
         Raises:
-            AxisError: there is no valid signature, for this reason.
+            AxisError: the reason why the package has no valid signature.
         """
         if isinstance(self.signature, AxisError):
             raise self.signature
@@ -46,7 +46,9 @@ class Inspection(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 def inspect(
     body: bytes, *, limits: Limits, second_opinion: bool, types: Types = EDXML_ONLY
 ) -> Inspection:
-    """Inspect the exact bytes of one package; ``types`` reads messages of other types.
+    """Parse a package and verify its signature.
+
+    ``types`` reads messages of other types than those of edXML.
 
     Raises:
         AxisError: the envelope is invalid (fault INPUT), with the position.
@@ -57,10 +59,10 @@ def inspect(
 def inspect_all(
     bodies: Sequence[bytes], *, limits: Limits, second_opinion: bool, types: Types = EDXML_ONLY
 ) -> list[Inspection | AxisError]:
-    """Inspect packages; return for each what :func:`inspect` returns or raises.
+    """Inspect a batch of packages and return a result or an error for each.
 
-    Each step is done for all packages before the next one. Its code then stays in the processor's
-    cache, which saves a third of the time for small packages; keep their sum below some MiB.
+    Each step is done for all packages before the next step. Its code then stays in the processor's
+    cache, which saves a third of the time for small packages. Keep the total size below a few MiB.
     """
     results: list[Inspection | AxisError] = [AxisError()] * len(bodies)
     working = [
@@ -87,7 +89,7 @@ def _steps(body: bytes, limits: Limits, second_opinion: bool, types: Types) -> S
     try:
         package = yield from parse_steps(body, limits, lean=True, types=types)
     except EnvelopeError as error:
-        if error.document_id is not None:  # so that the corrected package is found beside it
+        if error.document_id is not None:  # links the corrected package to this one
             error.facts["document_id"] = error.document_id
         raise
     yield
@@ -101,7 +103,7 @@ def _steps(body: bytes, limits: Limits, second_opinion: bool, types: Types) -> S
     except AxisError as error:
         signature = error
     # 3. The signature by legacy rules; admission decides whether that is sufficient.
-    #    Other types than edXML's own are new, so no legacy system signs them weakly.
+    #    Non-edXML message types are new, so no legacy system signs them weakly.
     weak = None
     if isinstance(signature, AxisError) and not isinstance(package.envelope, Message):
         try:
@@ -128,7 +130,7 @@ def _weak(body: bytes, package: ParsedPackage) -> VerifiedSignature:
 
 def _choose_cause(strict: AxisError, legacy: AxisError) -> AxisError:
     """Return the error that explains why a signature fails both the strict and the legacy rules."""
-    if isinstance(strict, UnsignedError):  # it is in the namespace of edXML
+    if isinstance(strict, UnsignedError):  # the signature is in the edXML namespace
         return legacy
     is_legacy_form = strict.code in {"signature.canonicalization", "signature.algorithm"}
     is_broken = legacy.code in {"signature.value-mismatch", "signature.digest-mismatch"}

@@ -16,14 +16,14 @@ class Places(Generic[T]):
     """
 
     def __init__(self, count: int, *, kept: int) -> None:
-        """Start with empty slots.
+        """Create a pool of empty slots.
 
         Args:
             count: number of slots.
             kept: number of slots reserved for urgent work.
         """
         self._free: list[T | None] = [None] * count
-        self._common = count - kept  #: free slots that are left for work that is not urgent
+        self._common = count - kept  #: free slots available to non-urgent work
         self._moved = threading.Condition()
 
     def take(self, *, urgent: bool) -> T | None:
@@ -34,7 +34,7 @@ class Places(Generic[T]):
             return self._free.pop()
 
     def give(self, held: T | None, *, urgent: bool) -> None:
-        """Return a slot with its object; the last one returned is taken first."""
+        """Release a slot with its object, making it the next slot to be acquired."""
         with self._moved:
             self._free.append(held)
             self._common += not urgent

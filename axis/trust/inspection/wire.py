@@ -1,4 +1,4 @@
-"""The response format of examining processes: plain values in MessagePack, never pickle.
+"""Encode the results of inspection processes as plain MessagePack values, never pickle.
 
 The process has parsed untrusted bytes. An attacker who took it over could return false values, but
 not execute code in the relay, as a pickle could: data in any other form are rejected. Both ends
@@ -33,47 +33,47 @@ _DECODER: Final = msgspec.msgpack.Decoder(ready(list[_Answer]))
 
 
 def encode_answers(answers: Sequence[Inspection | AxisError]) -> bytes:
-    """Encode results; one that cannot be encoded becomes an internal error."""
-    told = [_encodable_answer(answer) for answer in answers]
+    """Encode inspection results, replacing any unencodable result with an internal error."""
+    wire_results = [_encodable_answer(result) for result in answers]
     try:
-        return _ENCODER.encode(told)
+        return _ENCODER.encode(wire_results)
     except (TypeError, ValueError, OverflowError):
-        return _ENCODER.encode([_answer_or_error(answer) for answer in told])
+        return _ENCODER.encode([_answer_or_error(result) for result in wire_results])
 
 
 def decode_answers(message: bytes) -> list[Inspection | AxisError]:
-    """Decode results.
+    """Decode the results of an inspection process.
 
     Raises:
         ValueError: the message is not in the expected form.
     """
     try:
-        return [_decoded_answer(answer) for answer in _DECODER.decode(message)]
+        return [_decoded_answer(result) for result in _DECODER.decode(message)]
     except msgspec.MsgspecError as error:
         raise ValueError(str(error)) from error
 
 
-def _encodable_answer(answer: Inspection | AxisError) -> _Answer:
-    if isinstance(answer, AxisError):
-        return _Answer(refusal=answer.refusal)
-    signature = answer.signature
+def _encodable_answer(result: Inspection | AxisError) -> _Answer:
+    if isinstance(result, AxisError):
+        return _Answer(refusal=result.refusal)
+    signature = result.signature
     if isinstance(signature, AxisError):
-        return _Answer(answer.envelope, None, answer.weak, signature.refusal, answer.attachments)
-    return _Answer(answer.envelope, signature, answer.weak, None, answer.attachments)
+        return _Answer(result.envelope, None, result.weak, signature.refusal, result.attachments)
+    return _Answer(result.envelope, signature, result.weak, None, result.attachments)
 
 
-def _decoded_answer(told: _Answer) -> Inspection | AxisError:
-    if told.envelope is None:
-        return error_of(told.refusal) if told.refusal is not None else AxisError()
-    signature = told.signature or (error_of(told.refusal) if told.refusal else AxisError())
+def _decoded_answer(encoded: _Answer) -> Inspection | AxisError:
+    if encoded.envelope is None:
+        return error_of(encoded.refusal) if encoded.refusal is not None else AxisError()
+    signature = encoded.signature or (error_of(encoded.refusal) if encoded.refusal else AxisError())
     return Inspection(
-        envelope=told.envelope, signature=signature, weak=told.weak, attachments=told.attachments
+        envelope=encoded.envelope, signature=signature, weak=encoded.weak, attachments=encoded.attachments
     )
 
 
-def _answer_or_error(told: _Answer) -> _Answer:
+def _answer_or_error(encoded: _Answer) -> _Answer:
     try:
-        _ENCODER.encode(told)
+        _ENCODER.encode(encoded)
     except (TypeError, ValueError, OverflowError):
         return _Answer(refusal=AxisError().refusal)
-    return told
+    return encoded

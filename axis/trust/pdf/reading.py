@@ -41,8 +41,8 @@ _PADDING: Final = b"\x00\t\n\r "
 _DETACHED: Final = frozenset({"/adbe.pkcs7.detached", "/ETSI.CAdES.detached"})
 _DOCUMENT_TIMESTAMP: Final = "/ETSI.RFC3161"
 _STRONG_DIGESTS: Final = frozenset({"sha256", "sha384", "sha512"})
-_MAX_EMBEDDED: Final = 50  #: certificates, CRLs and OCSP responses that are used, of each kind
-#: What pyHanko and asn1crypto raise for a malformed or unsupported signature.
+_MAX_EMBEDDED: Final = 50  #: maximum number each of embedded certificates, CRLs and OCSP responses
+#: The exceptions that pyHanko and asn1crypto raise for a malformed or unsupported signature.
 _MALFORMED: Final = (
     *(PdfError, ValueError, TypeError, LookupError, AttributeError),
     *(NotImplementedError, UnsupportedAlgorithm),
@@ -51,7 +51,7 @@ _MALFORMED: Final = (
 
 @dataclass(slots=True, kw_only=True)
 class _FoundSignature:
-    """A signature dictionary of the file."""
+    """A signature dictionary found in a PDF file."""
 
     number: int  #: its object number
     byte_range: tuple[int, ...]
@@ -110,7 +110,7 @@ def read_pdf(data: bytes) -> PdfFacts:
 
 
 def _scan_byte_ranges(data: bytes) -> set[tuple[int, ...]]:
-    """Return the byte ranges in the raw bytes, including those of signatures without a field."""
+    """Scan raw PDF bytes for signature byte ranges, even of signatures without a form field."""
     ranges: set[tuple[int, ...]] = set()
     first = data.find(b"%PDF-")
     for match in islice(_BYTE_RANGE.finditer(data), 2 * MAX_SIGNATURES):
@@ -124,7 +124,7 @@ def _scan_byte_ranges(data: bytes) -> set[tuple[int, ...]]:
 
 
 def _find_signatures(reader: PdfFileReader, written: set[tuple[int, ...]]) -> list[_FoundSignature]:
-    """Return the signatures in the order of signing.
+    """Return the signatures of a PDF file in the order of signing.
 
     Programs that save a file again often drop its form and keep the signature's widget on the page.
     """
@@ -181,7 +181,7 @@ def _list_known_ranges(reader: PdfFileReader, found: list[_FoundSignature]) -> s
 
 
 def _verify(signature: _FoundSignature, data: bytes) -> None:
-    """Set the integrity, the problem and the time stamps of a signature."""
+    """Verify a PDF signature and record its integrity, problem and timestamps on it."""
     embedded = signature.embedded
     if not _fits_file(signature.byte_range, data):
         signature.problem = SignatureReason.DESTROYED
@@ -199,7 +199,7 @@ def _verify(signature: _FoundSignature, data: bytes) -> None:
 
 
 def _fits_file(byte_range: tuple[int, ...], data: bytes) -> bool:
-    """Return whether a byte range starts the file and leaves out exactly one hexadecimal string."""
+    """Return whether a byte range starts at offset 0 and omits exactly one hex string."""
     if len(byte_range) != 4:
         return False
     start, gap, rest, length = byte_range
@@ -243,7 +243,7 @@ def _list_tokens(embedded: EmbeddedPdfSignature) -> list[cms.SignedData]:
 
 
 def _verify_timestamp(token: cms.SignedData, *stamped: bytes | memoryview) -> TimestampFacts | None:
-    """Return a time stamp if it is intact, strongly signed and about these bytes."""
+    """Return a timestamp if it is intact, strongly signed and covers the given bytes."""
     with suppress(*_MALFORMED):
         content, signer = token["encap_content_info"]["content"], extract_signer_info(token)
         imprint, algorithm = content.parsed["message_imprint"], signer["digest_algorithm"]
@@ -277,7 +277,7 @@ def _compare_revisions(
     has_tail: bool,
     has_junk: bool,
 ) -> list[SignatureReason]:
-    """Return what was changed between the signatures and after the last one."""
+    """Return findings about changes between the signatures and after the last signature."""
     first, *later = [(s.number, s.embedded) for s in found if s.embedded and not s.is_timestamp]
     if not later and not has_tail:
         return []

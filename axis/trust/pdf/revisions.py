@@ -1,4 +1,4 @@
-"""Decide whether incremental updates change what a reader of a PDF file sees.
+"""Detect whether incremental updates change the visible content of a PDF file.
 
 pyHanko's own difference analysis reads every object again for each revision, which takes seconds
 for real documents with many seals, and it rejects the freed objects that common signing programs
@@ -34,7 +34,7 @@ _REFERENCE: Final = re.compile(rb"(?<!\d)(\d{1,10})\s+(\d{1,10})\s+R")
 
 
 class VisibleContent:
-    """Tracks the objects that are displayed, from one signed revision to later ones."""
+    """A tracker of the displayed PDF objects, from one signed revision to later revisions."""
 
     def __init__(self, reader: PdfFileReader, data: bytes, revision: int) -> None:
         self._reader = reader
@@ -79,7 +79,7 @@ class VisibleContent:
         return self._reader.get_historical_resolver(revision)
 
     def _follow(self, values: Iterable[Any], resolver: HistoricalResolver) -> None:
-        """Record all objects that these values refer to, including those that do not exist yet."""
+        """Record all objects that the values refer to, including objects that do not exist yet."""
         pending = list(values)
         while pending:
             value = pending.pop()
@@ -96,7 +96,7 @@ class VisibleContent:
                 pending += list.__iter__(value)
 
     def _load_references(self, resolver: HistoricalResolver, reference: generic.Reference) -> Any:
-        """Return an object, or only its references if its bytes show them without parsing."""
+        """Return a PDF object, or only its references if they can be read without parsing it."""
         offset = self._reader.xrefs.get_historical_ref(reference, resolver.revision)
         if isinstance(offset, int):
             stop = _OBJECT_END.search(self._data, offset)
@@ -109,7 +109,10 @@ class VisibleContent:
 
 
 class _RevisionComparison:
-    """Compares values of two revisions. References to the same object count as equal."""
+    """A comparison of PDF values in two revisions.
+
+    References to the same object count as equal.
+    """
 
     def __init__(
         self, old: HistoricalResolver, new: HistoricalResolver, signatures: Collection[int]
@@ -199,7 +202,7 @@ def _resolve(resolver: HistoricalResolver, value: Any) -> Any:
 
 
 def _load(resolver: HistoricalResolver, reference: generic.Reference) -> Any:
-    """Return an object of a revision; None if it does not exist there."""
+    """Return an object of a PDF revision, or None if it does not exist in that revision."""
     try:
         value = resolver.get_object(reference)
     except PdfReadError:

@@ -64,7 +64,7 @@ class ValidatedPdf:
 
 
 class PdfValidator:
-    """Builds signature reports with one set of trust material.
+    """A validator that builds PDF signature reports from one set of trust material.
 
     Args:
         material: trust anchors, intermediates and revocation data.
@@ -76,7 +76,7 @@ class PdfValidator:
         self._check_revocation = check_revocation
 
     def validate(self, facts: PdfFacts, *, now: datetime) -> ValidatedPdf:
-        """Return the report about a file. Its status is that of its most serious finding."""
+        """Return the signature report of a PDF file, with the status of its worst finding."""
         embedded = self._load_embedded(facts)
         evidence: dict[str, tuple[str, bytes]] = {}
         signatures = tuple(
@@ -155,7 +155,7 @@ class PdfValidator:
                 link = _read_link(stamp.certificate)
                 if ExtendedKeyUsageOID.TIME_STAMPING.dotted_string in (link.extended_usage or ()):
                     path = embedded.find(link, stamp.at, _AUTHORITY)
-                    # Without revocation data, a time stamp is still better than the signer's word.
+                    # Even without revocation data, a timestamp is better than the claimed time.
                     problem = self._check_path(path, embedded, evidence, None, stamp.at, now)
                     if problem in (None, SignatureReason.REVOCATION_UNKNOWN):
                         return stamp.at
@@ -183,7 +183,7 @@ class PdfValidator:
                 sources = None
                 if not _is_after(error.facts["at"], signed_at):
                     problems.append(SignatureReason.REVOKED)
-                elif stamped_at is None:  # whoever has the key could have backdated the signature
+                elif stamped_at is None:  # anyone with the key could have backdated the signature
                     problems.append(SignatureReason.TIME_UNKNOWN)
             except AxisError:
                 problems.append(SignatureReason.REVOCATION_UNKNOWN)
@@ -200,10 +200,10 @@ class PdfValidator:
         signed_at: datetime,
         now: datetime,
     ) -> tuple[str, ...]:
-        """Return the sources that show a certificate as not revoked; today's data comes first.
+        """Return the sources that show that a certificate is not revoked, preferring current data.
 
         Raises:
-            CertificateRevokedError: it was revoked, possibly after the time of signing.
+            CertificateRevokedError: the certificate was revoked, possibly after the signing.
             AxisError: no revocation data is available.
         """
         installed = judge_of(self.material).revocation
@@ -229,7 +229,7 @@ class PdfValidator:
     def _select_revocation_data(
         self, link: Link, sources: tuple[str, ...] | None
     ) -> dict[str, tuple[str, bytes]]:
-        """Return the data with these digests; without digests, all data about a certificate."""
+        """Return the revocation data with the given digests, or else all data for a certificate."""
         revocation = judge_of(self.material).revocation
         found = {
             digest: ("crl", crl.public_bytes(Encoding.DER))
@@ -243,7 +243,7 @@ class PdfValidator:
 
 
 def list_certificates(facts: PdfFacts) -> tuple[list[x509.Certificate], list[x509.Certificate]]:
-    """Return the certificates of the signers and time stamps, and the other embedded ones."""
+    """Return a PDF's signer and timestamp certificates, and its other embedded certificates."""
     intact = [signature for signature in facts.signatures if signature.problem is None]
     stamps = [stamp.certificate for signature in intact for stamp in signature.timestamps]
     signers = dict.fromkeys([*(signature.certificate or b"" for signature in intact), *stamps])
@@ -259,7 +259,7 @@ def _read_link(der: bytes) -> Link:
 
 
 def _parse_each(values: Iterable[bytes], parse: Callable[[bytes], T]) -> list[T]:
-    """Parse embedded data, and skip what is malformed."""
+    """Parse each embedded value, skipping the malformed ones."""
     parsed = []
     for value in values:
         with suppress(AxisError):

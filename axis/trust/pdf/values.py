@@ -1,4 +1,4 @@
-"""The facts that are read from a signed PDF file, and the report about its signatures."""
+"""Value types for the data read from a signed PDF file and for its signature report."""
 
 from __future__ import annotations
 
@@ -25,7 +25,10 @@ class SignatureStatus(StrEnum):
 
 
 class SignatureReason(StrEnum):
-    """The reason for a status, the most serious first; each is a code of the error catalogue."""
+    """The reasons for a PDF signature status, ordered from most to least serious.
+
+    Each value is a code in the error catalogue.
+    """
 
     DESTROYED = "pdf.signature-destroyed"
     BROKEN = "pdf.signature-broken"
@@ -52,11 +55,11 @@ class SignatureReason(StrEnum):
 
     @property
     def status(self) -> SignatureStatus:
-        """The status that this reason leads to."""
+        """The signature status that this reason implies."""
         return _STATUSES.get(self, SignatureStatus.INDETERMINATE)
 
     def explain(self) -> Refusal:
-        """Return the message for people."""
+        """Return the user-facing explanation of this reason."""
         return Refusal(code=self.value, fault=Fault.INPUT)
 
 
@@ -74,14 +77,14 @@ _STATUSES: Final[Mapping[SignatureReason, SignatureStatus]] = {
 
 
 class TimestampFacts(msgspec.Struct, frozen=True, kw_only=True):
-    """An intact RFC 3161 time stamp; whether its authority is trusted is not checked yet."""
+    """An intact RFC 3161 timestamp whose authority has not been validated yet."""
 
     at: datetime
     certificate: bytes  #: of the time-stamping authority, in DER
 
 
 class SignatureFacts(msgspec.Struct, frozen=True, kw_only=True):
-    """What a signature proves cryptographically, before any question of trust."""
+    """The cryptographic verification result of a PDF signature, before trust is evaluated."""
 
     certificate: bytes | None  #: of the signer, in DER; None if it cannot be read
     intact: bool = False  #: the signature matches the bytes that it covers
@@ -91,7 +94,7 @@ class SignatureFacts(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class PdfFacts(msgspec.Struct, frozen=True, kw_only=True):
-    """The signatures of a file in the order of signing, and what else the file contains."""
+    """The signatures of a PDF file in signing order, with findings and validation data."""
 
     signatures: tuple[SignatureFacts, ...] = ()
     reasons: tuple[SignatureReason, ...] = ()  #: findings about the file as a whole
