@@ -1,4 +1,4 @@
-"""RabbitMQ: connections, topology, confirmed publishing and batch consuming.
+"""Connect to RabbitMQ, declare its queues, and publish and consume notices.
 
 Messages are notices of a few hundred bytes; RabbitMQ never holds the only copy of anything.
 """

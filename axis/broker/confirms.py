@@ -1,4 +1,4 @@
-"""Collects the publisher confirms of many messages, so that one wait covers them all."""
+"""Collect RabbitMQ's publisher confirms for many messages, to await them together."""
 
 from __future__ import annotations
 
@@ -7,38 +7,38 @@ from typing import Any, Final
 
 
 class _Waits:
-    """Marks a message that RabbitMQ has neither confirmed nor rejected yet."""
+    """A sentinel for a message that RabbitMQ has neither confirmed nor rejected yet."""
 
 
 _WAITS: Final = _Waits()
 
 
 class Window:
-    """Messages whose confirms are awaited together; each has a slot."""
+    """A set of published messages whose publisher confirms are awaited together."""
 
     __slots__ = ("_answers", "_left", "ends", "slots")
 
     def __init__(self, size: int) -> None:
-        """Await ``size`` confirms."""
+        """Create a window that awaits ``size`` publisher confirms."""
         self._answers: list[BaseException | _Waits | None] = [_WAITS] * size
         self._left = size
-        self.slots = [Slot(self, place) for place in range(size)]
-        self.ends: asyncio.Future[None] | None = None  #: done when every slot has its answer
+        self.slots = [Slot(self, index) for index in range(size)]
+        self.ends: asyncio.Future[None] | None = None  #: done when every slot has a result
 
     @property
     def failures(self) -> list[BaseException | None]:
-        """The error of each message in order; None if RabbitMQ confirmed it."""
+        """The error of each message in order, or None for a message that was confirmed."""
         return [
             TimeoutError("no answer") if isinstance(answer, _Waits) else answer
             for answer in self._answers
         ]
 
     def waits(self, place: int) -> bool:
-        """Tell whether a slot still has no answer."""
+        """Return whether a message is still waiting for its publisher confirm."""
         return isinstance(self._answers[place], _Waits)
 
     def answer(self, place: int, failure: BaseException | None) -> None:
-        """Set the result of one message; only the first answer counts."""
+        """Set the result of one published message, unless it already has a result."""
         if not self.waits(place):
             return
         self._answers[place] = failure
@@ -47,14 +47,14 @@ class Window:
             self.ends.set_result(None)
 
     def give_up(self, failure: BaseException) -> None:
-        """Stop waiting; every message without an answer fails with ``failure``."""
+        """Stop waiting and fail every unconfirmed message with ``failure``."""
         self.ends = None
-        for place in range(len(self._answers)):
-            self.answer(place, failure)
+        for index in range(len(self._answers)):
+            self.answer(index, failure)
 
 
 class Slot:
-    """The confirm of one message, with the interface of the future that the client library sets."""
+    """A future-like object on which the AMQP library sets one message's publisher confirm."""
 
     __slots__ = ("_place", "_window")
 
@@ -63,17 +63,17 @@ class Slot:
         self._place = place
 
     def done(self) -> bool:
-        """Tell whether the message has its answer."""
+        """Return whether the message has been confirmed or has failed."""
         return not self._window.waits(self._place)
 
     def cancelled(self) -> bool:
-        """Return True once it is answered, so that the library ignores any later answer."""
+        """Return True once the result is set, so that the library ignores later results."""
         return self.done()
 
     def set_result(self, _: Any) -> None:
-        """Accept RabbitMQ's confirm."""
+        """Record that RabbitMQ confirmed the message."""
         self._window.answer(self._place, None)
 
     def set_exception(self, failure: BaseException) -> None:
-        """Accept a negative acknowledgement, or the message returned as unroutable."""
+        """Record that RabbitMQ rejected the message or returned it as unroutable."""
         self._window.answer(self._place, failure)

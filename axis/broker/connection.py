@@ -1,7 +1,9 @@
-"""Opens AMQP connections with time-outs; to reconnect, callers open a new one.
+"""Open AMQP connections to RabbitMQ with timeouts.
 
-Publishers and consumers use separate connections: when RabbitMQ raises a resource alarm it stops
-reading from connections that publish, and consumers must go on.
+To reconnect, callers open a new connection.
+
+Publishers and consumers use separate connections. When RabbitMQ raises a resource alarm, it stops
+reading from connections that publish, and consumers must keep working.
 """
 
 from __future__ import annotations
@@ -27,7 +29,7 @@ NODE_TIMEOUT_S: Final = 5.0
 #: is configured (``axis.workers.serve.logs``), so commands stay quiet.
 logging.getLogger("aiormq").addHandler(logging.NullHandler())
 
-#: What the library raises when a connection or channel is closed; the last is no AMQPError there.
+#: Exceptions that signal a closed connection or channel. The last one is not an AMQPError.
 GONE: Final = (
     aiormq.exceptions.AMQPError,
     ConnectionError,
@@ -39,7 +41,7 @@ GONE: Final = (
 async def connected(url: str, *, name: str) -> AsyncIterator[AbstractConnection]:
     """Open a connection named ``name`` (shown in RabbitMQ's list of connections).
 
-    If the URL names several nodes of a cluster, the first one that answers is used.
+    If the URL names several nodes of a cluster, the first node that responds is used.
 
     Raises:
         BusUnavailableError: RabbitMQ cannot be reached or refuses the credentials.
@@ -69,7 +71,7 @@ async def _connect(url: str, name: str) -> AbstractConnection:
 
 
 def nodes_of(url: str) -> list[str]:
-    """Return a URL for each node that ``amqp://USER:PASSWORD@HOST:PORT,HOST:PORT/`` names."""
+    """Split ``amqp://USER:PASSWORD@HOST:PORT,HOST:PORT/`` into one URL per node."""
     parts = urlsplit(url)
     credentials, at, hosts = parts.netloc.rpartition("@")
     return [
@@ -86,6 +88,6 @@ async def open_channel(connection: AbstractConnection, *, confirms: bool) -> Cha
 
 def _reason(error: BaseException) -> str:
     if isinstance(error, aiormq.exceptions.InvalidFrameError):
-        # The library has only the representation of RabbitMQ's answer to the handshake.
+        # The library provides only the repr of RabbitMQ's response to the handshake.
         return "RabbitMQ closed the connection: the virtual host is absent or not for this user"
     return str(error) or type(error).__name__

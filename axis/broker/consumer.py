@@ -1,4 +1,4 @@
-"""Consumes messages in batches, which callers acknowledge after processing them."""
+"""Consume RabbitMQ messages in batches, which callers acknowledge after processing."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from aiormq.channel import Channel
 
 from axis.broker.errors import BusUnavailableError
 
-#: How often an idle consumer checks that RabbitMQ still knows it.
+#: How often an idle consumer checks that it is still registered with RabbitMQ.
 WATCH_INTERVAL_S = 5.0
 
 #: How often a message may be redelivered before it is processed alone.
@@ -26,7 +26,7 @@ _turns: WeakKeyDictionary[Channel, asyncio.Lock] = WeakKeyDictionary()
 
 
 def _turn(channel: Channel) -> asyncio.Lock:
-    """Return the lock that serialises changes of a channel's prefetch by its consumers."""
+    """Return the lock that serialises changes to a channel's prefetch count."""
     return _turns.setdefault(channel, asyncio.Lock())
 
 
@@ -41,7 +41,7 @@ class Taken:
 
 
 class BatchConsumer:
-    """Consumes one queue on one channel.
+    """A consumer that reads one RabbitMQ queue in batches on one channel.
 
     RabbitMQ counts a lost connection as a failure of every unacknowledged message. One message that
     crashes its worker could therefore push others over the delivery limit. To prevent that, the
@@ -54,24 +54,25 @@ class BatchConsumer:
         self._queue = queue
         self._prefetch = prefetch
         self._inbox: deque[Taken] = deque()
-        self._news = asyncio.Event()  #: a message has come, or the caller stops
+        self._news = asyncio.Event()  #: set when a message arrives or the caller stops
         self._tag: str | None = None
         self._holds = 0  #: current prefetch
-        self._suspects: deque[Taken] = deque()  #: to be processed alone, after all others
+        #: possible poison messages, processed alone after all others
+        self._suspects: deque[Taken] = deque()
         self._passed_over: set[int] = set()  #: delivery tags of suspects not acknowledged yet
 
     async def start(self) -> None:
-        """Start to consume."""
+        """Start consuming the queue."""
         await self._consume(1)
 
     async def _consume(self, prefetch: int) -> None:
-        """Consume with another prefetch from now on; unacknowledged messages stay with us."""
+        """Restart the consumer with a new prefetch count, keeping unacknowledged messages."""
         await self._cancel()
         # RabbitMQ applies the channel's latest basic.qos to each new consumer.
         async with _turn(self._channel):
             await self._channel.basic_qos(prefetch_count=prefetch)
-            answer = await self._channel.basic_consume(self._queue, self._receive)
-        self._tag, self._holds = answer.consumer_tag, prefetch
+            response = await self._channel.basic_consume(self._queue, self._receive)
+        self._tag, self._holds = response.consumer_tag, prefetch
 
     async def _cancel(self) -> None:
         if self._tag is not None:
@@ -84,13 +85,13 @@ class BatchConsumer:
     ) -> AsyncIterator[Sequence[Taken]]:
         """Yield batches of at most ``size`` messages; wait ``gather_s`` for a batch to fill.
 
-        A message that arrives after an idle time longer than ``gather_s`` is yielded at once, and
-        so is one that arrives alone after another that was alone: its sender waits for it. A
-        message that was redelivered more than ``TRIES_IN_COMPANY`` times is yielded alone, once no
-        other message is unacknowledged; finish it before asking for the next batch.
+        A message that arrives after an idle time longer than ``gather_s`` is yielded at once. So is
+        a single message that follows another single message, because its sender is waiting for it.
+        A message that was redelivered more than ``TRIES_IN_COMPANY`` times is yielded alone, once
+        no other message is unacknowledged. Finish it before requesting the next batch.
 
         Raises:
-            BusUnavailableError: the channel is gone, or the broker has dropped the consumer.
+            BusUnavailableError: the channel is closed, or the broker has dropped the consumer.
         """
         waking = asyncio.create_task(self._wake(stop))
         try:
@@ -100,9 +101,9 @@ class BatchConsumer:
             waking.cancel()
 
     async def _wake(self, stop: asyncio.Event) -> None:
-        """End the wait for a message regularly, and when the caller stops.
+        """Wake the waiting consumer at regular intervals, and when the caller stops.
 
-        One timer for all messages costs less than one for each.
+        One shared timer costs less than a timer per message.
         """
         while not stop.is_set():
             with suppress(TimeoutError):
@@ -114,7 +115,7 @@ class BatchConsumer:
         self, size: int, gather_s: float, stop: asyncio.Event
     ) -> AsyncIterator[Sequence[Taken]]:
         clock = asyncio.get_running_loop().time
-        asked, was_lone = clock(), True
+        requested_at, was_lone = clock(), True
         while not stop.is_set():
             if self._tag is None and not self._inbox:
                 while self._suspects and not stop.is_set():
@@ -123,7 +124,7 @@ class BatchConsumer:
             first = await self._next(None, stop)
             if first is None:
                 continue
-            is_lone = clock() - asked > gather_s or (was_lone and not self._inbox)
+            is_lone = clock() - requested_at > gather_s or (was_lone and not self._inbox)
             if first.tries > TRIES_IN_COMPANY:
                 if self._holds == 1:
                     yield [first]
@@ -147,10 +148,13 @@ class BatchConsumer:
                     batch.append(more)
             was_lone = len(batch) == 1
             yield batch
-            asked = clock()
+            requested_at = clock()
 
     async def _pass_over(self, suspect: Taken) -> None:
-        """Postpone a suspect until all other messages are done; consume no more until then."""
+        """Postpone a possible poison message until all other messages are processed.
+
+        No further messages are consumed until then.
+        """
         self._passed_over.add(suspect.delivery_tag)
         self._suspects.append(suspect)
         await self._cancel()
@@ -159,27 +163,28 @@ class BatchConsumer:
         """Return one message, or None if none arrives within ``timeout_s``.
 
         Raises:
-            BusUnavailableError: the channel is gone, or the broker has dropped the consumer.
+            BusUnavailableError: the channel is closed, or the broker has dropped the consumer.
         """
-        taken = await self._next(timeout_s, asyncio.Event())
-        if taken is not None and self._holds < self._prefetch:
+        message = await self._next(timeout_s, asyncio.Event())
+        if message is not None and self._holds < self._prefetch:
             await self._consume(self._prefetch)
-        return taken
+        return message
 
     async def acknowledge_one(self, taken: Taken) -> None:
-        """Acknowledge one message; the order does not matter."""
+        """Acknowledge a single message, in any order."""
         await self._channel.basic_ack(taken.delivery_tag)
 
     async def acknowledge(self, batch: Sequence[Taken], *, failed: Iterable[Taken] = ()) -> None:
-        """Acknowledge a batch; return the ``failed`` messages to the queue, which counts that.
+        """Acknowledge a batch and requeue its ``failed`` messages.
 
-        Batches must be acknowledged in the order in which they were yielded.
+        RabbitMQ counts each requeue as a failed delivery. Batches must be acknowledged in the order
+        in which they were yielded.
         """
-        again = {taken.delivery_tag for taken in failed}
-        for tag in sorted(again):
+        requeued = {message.delivery_tag for message in failed}
+        for tag in sorted(requeued):
             await self._channel.basic_reject(tag, requeue=True)
-        done = [taken.delivery_tag for taken in batch if taken.delivery_tag not in again]
-        self._passed_over.difference_update(again, done)
+        done = [message.delivery_tag for message in batch if message.delivery_tag not in requeued]
+        self._passed_over.difference_update(requeued, done)
         if done and self._passed_over and min(self._passed_over) < done[-1]:
             for tag in done:  # multiple=True would acknowledge the postponed suspects too
                 await self._channel.basic_ack(tag)
@@ -192,7 +197,7 @@ class BatchConsumer:
         await self._channel.basic_reject(taken.delivery_tag, requeue=False)
 
     async def _next(self, timeout_s: float | None, stop: asyncio.Event) -> Taken | None:
-        """Return the next message; None if none came, in time or until :meth:`_wake`."""
+        """Return the next message, or None after the timeout or a periodic wake-up."""
         if not self._inbox and not stop.is_set():
             self._news.clear()
             if timeout_s is None:

@@ -6,24 +6,27 @@ from axis.errors import AxisError
 
 
 class BusUnavailableError(AxisError):
-    """RabbitMQ cannot be reached now, or went away; what was under way is done again."""
+    """RabbitMQ is unreachable or the connection was lost; work in progress is retried."""
 
     code = "bus.unavailable"
 
 
 class PublishUnconfirmedError(AxisError):
-    """RabbitMQ did not confirm a notice; whether it has it is unknown, so it is published again."""
+    """RabbitMQ did not confirm a published notice, so the notice is published again.
+
+    It is unknown whether RabbitMQ received the notice.
+    """
 
     code = "bus.publish-unconfirmed"
 
 
 class NoticeUnreadableError(AxisError):
-    """What stands in a queue is not one of our notices."""
+    """A message in a queue is not a valid axis notice."""
 
     code = "bus.notice-unreadable"
 
 
 class UnsafeQueueError(AxisError):
-    """A queue or exchange is there with other properties, under which notices could be lost."""
+    """A queue or exchange exists with different properties that could lose messages."""
 
     code = "bus.unsafe"

@@ -1,4 +1,4 @@
-"""Builds the AMQP 0-9-1 frames (section 4.2) of a published notice from cached parts.
+"""Build the AMQP 0-9-1 frames (section 4.2) of a notice from cached fragments.
 
 The client library builds every frame field by field, which takes 60 µs for each notice. Notices
 differ only in routing key, message id and body; everything else is built once, by the library.
@@ -30,14 +30,17 @@ _SIZE_AT: Final = _FRAME.size + 4
 def publish_frame(
     channel: int, exchange: str, routing_key: str, *, mandatory: bool = True
 ) -> bytes:
-    """Return the frame of ``Basic.Publish``; a mandatory one comes back if no queue takes it."""
+    """Return the ``Basic.Publish`` frame for an exchange and a routing key.
+
+    RabbitMQ returns a ``mandatory`` message if it cannot be routed to any queue.
+    """
     method = commands.Basic.Publish(exchange=exchange, routing_key=routing_key, mandatory=mandatory)
     return bytes(pamqp.frame.marshal(method, channel))
 
 
 @lru_cache(maxsize=16)
 def _header_parts(channel: int) -> tuple[bytes, bytes, bytes]:
-    """Return the header frame's bytes before the size, between size and id, and after the id."""
+    """Return the constant bytes of the header frame around the body size and message id."""
     placeholder = "0" * ID_DIGITS
     properties = commands.Basic.Properties(
         delivery_mode=PERSISTENT, content_type="application/json", message_id=placeholder
@@ -65,8 +68,8 @@ def notice_frames(
         routing_key: at most 255 bytes.
         message_id: :data:`ID_DIGITS` characters in ASCII.
         body: the notice.
-        largest: how many bytes of the body fit into one frame of the connection.
-        mandatory: whether it comes back if no queue takes it.
+        largest: maximum number of body bytes in one frame of the connection.
+        mandatory: whether RabbitMQ returns the message if it cannot be routed to any queue.
     """
     before, between, after = _header_parts(channel)
     yield publish_frame(channel, exchange, routing_key, mandatory=mandatory)

@@ -1,4 +1,7 @@
-"""Reads RabbitMQ's management API; without it the axis works, but checks see less."""
+"""Query RabbitMQ's management API.
+
+The axis works without this API, but its checks then have less information.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,10 @@ def shown(url: str) -> str:
 
 
 def trust_for(scheme: str) -> ssl.SSLContext | bool:
-    """Return an HTTP client's ``verify``; without TLS, reading the authorities takes too long."""
+    """Return the ``verify`` argument of an HTTP client for a URL scheme.
+
+    Without TLS, the CA certificates are not loaded, because loading them is slow.
+    """
     return scheme == "https" or ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 
 
@@ -41,7 +47,7 @@ def vhost_of(amqp_url: str) -> str:
 
 
 class View:
-    """A read-only client of the management API; use it as a context manager."""
+    """A read-only client of RabbitMQ's management API, used as a context manager."""
 
     def __init__(self, url: str, *, timeout_s: float) -> None:
         """Create a client for ``http(s)://USER:PASSWORD@HOST:PORT``."""
@@ -62,10 +68,10 @@ class View:
         self._client.close()
 
     def ask(self, *path: str, **words: str) -> httpx.Response:
-        """Return the response, whatever its status code is.
+        """Send a GET request and return the response, whatever its status code.
 
         Raises:
-            BusUnavailableError: the API does not answer.
+            BusUnavailableError: the API does not respond.
         """
         try:
             return self._client.get("/".join(quote(part, safe="") for part in path), params=words)
@@ -74,12 +80,12 @@ class View:
             raise BusUnavailableError(reason=reason) from error
 
     def read(self, *path: str, **words: str) -> Any:
-        """Return the JSON at a path.
+        """Send a GET request and return the decoded JSON response.
 
         Raises:
-            BusUnavailableError: the API does not answer, or answers with an error.
+            BusUnavailableError: the API does not respond, or responds with an error.
         """
-        answer = self.ask(*path, **words)
-        if answer.is_error:
-            raise BusUnavailableError(reason=f"{self._shown}: HTTP {answer.status_code}")
-        return answer.json()
+        response = self.ask(*path, **words)
+        if response.is_error:
+            raise BusUnavailableError(reason=f"{self._shown}: HTTP {response.status_code}")
+        return response.json()

@@ -1,7 +1,8 @@
-"""The messages in RabbitMQ: ids, digests and routes, never a body.
+"""Define and serialise notices, the small messages that are sent through RabbitMQ.
 
-A notice says where to look, not what is true: its consumer reads the database and the body store.
-Only a verdict may come with its result, which the relay has recorded before.
+A notice contains ids, digests and routes, but never a body. It is only a pointer: its consumer
+reads the actual state from the database and the body store. Only a verdict notice may include its
+result, which the relay has already recorded.
 """
 
 from __future__ import annotations
@@ -16,14 +17,14 @@ from axis.broker.errors import NoticeUnreadableError
 from axis.delivery.values import Delivery, Package
 from axis.structs import ready
 
-#: A judged package with its deliveries.
+#: A validated package with its deliveries.
 Result = tuple[Package, tuple[Delivery, ...]]
 
 _NONE: Final = msgspec.Raw(b"null")
 
 
 class IntakeNotice(msgspec.Struct, frozen=True, kw_only=True, tag="intake", tag_field="type"):
-    """An API stored a package of an authenticated system, which is to be validated."""
+    """A notice that an API has stored an uploaded package that needs validation."""
 
     package_id: UUID
     system_id: str
@@ -37,7 +38,7 @@ class IntakeNotice(msgspec.Struct, frozen=True, kw_only=True, tag="intake", tag_
 
 
 class DeliveryNotice(msgspec.Struct, frozen=True, kw_only=True, tag="delivery", tag_field="type"):
-    """A package waits for an office."""
+    """A notice that a package is waiting for a receiving office."""
 
     delivery_id: UUID
     package_id: UUID
@@ -51,7 +52,10 @@ class DeliveryNotice(msgspec.Struct, frozen=True, kw_only=True, tag="delivery", 
 
 
 class VerdictNotice(msgspec.Struct, frozen=True, kw_only=True, tag="verdict", tag_field="type"):
-    """A package was judged; the full verdict is in the database, and for most packages here."""
+    """A notice that a package was accepted or refused.
+
+    The full verdict is in the database. For most packages it is also in ``result``.
+    """
 
     package_id: UUID
     system_id: str
@@ -68,12 +72,12 @@ _results: msgspec.json.Decoder[Result | None] = msgspec.json.Decoder(ready(Resul
 
 
 def encode_notice(notice: Notice) -> bytes:
-    """Return a notice as JSON."""
+    """Encode a notice as JSON."""
     return _encoder.encode(notice)
 
 
 def parse_notice(body: bytes, *, queue: str) -> Notice:
-    """Parse a notice.
+    """Parse the JSON body of a RabbitMQ message as a notice.
 
     Raises:
         NoticeUnreadableError: the message is not a notice of the axis.
@@ -87,7 +91,7 @@ def parse_notice(body: bytes, *, queue: str) -> Notice:
 
 
 def parse_delivery_notice(body: bytes, *, queue: str) -> DeliveryNotice:
-    """Parse a message of a system's queue.
+    """Parse a message from a system's queue as a delivery notice.
 
     Raises:
         NoticeUnreadableError: the message is not the notice of a delivery.
@@ -99,14 +103,15 @@ def parse_delivery_notice(body: bytes, *, queue: str) -> DeliveryNotice:
 
 
 def encode_result(result: Result) -> msgspec.Raw:
-    """Return a result for a :class:`VerdictNotice`."""
+    """Encode a package and its deliveries for a :class:`VerdictNotice`."""
     return msgspec.Raw(_encoder.encode(result))
 
 
 def result_of(notice: VerdictNotice) -> Result | None:
-    """Return the result that a notice has; None where only the database has it.
+    """Decode the package and deliveries in a verdict notice; None if they are missing.
 
-    It is read apart from the notice, because a relay of another version may write another form.
+    The caller then reads them from the database. They are decoded separately from the notice,
+    because a relay of another version may write another format.
     """
     try:
         return _results.decode(notice.result)

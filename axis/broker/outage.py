@@ -1,4 +1,4 @@
-"""Keeps a process running during outages, by reconnecting with a growing pause."""
+"""Keep a process running during outages by reconnecting with exponential backoff."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ RECONNECT_MOST_S: Final = 15.0
 
 
 async def outlast(session: Callable[[asyncio.Event], Awaitable[None]], stop: asyncio.Event) -> None:
-    """Run ``session`` repeatedly until ``stop`` is set; after an outage, wait and start it again.
+    """Run ``session`` until ``stop`` is set, restarting it with backoff after outages.
 
     Raises:
         AxisError: with fault AXIS or INPUT, for errors that waiting does not resolve.
@@ -36,7 +36,7 @@ async def outlast(session: Callable[[asyncio.Event], Awaitable[None]], stop: asy
 
 
 def jittered(seconds: float) -> float:
-    """Return 0.5 to 1.5 times a pause, so that many processes do not reconnect at one moment."""
+    """Multiply a delay by a random 0.5 to 1.5, so that processes do not reconnect together."""
     return seconds * (0.5 + secrets.randbelow(1000) / 1000)
 
 

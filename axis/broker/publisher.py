@@ -1,11 +1,12 @@
-"""Publishes notices in bulk with publisher confirms, and reports for each whether it was confirmed.
+"""Publish notices to RabbitMQ in bulk, and report which of them were confirmed.
 
 Measured on RabbitMQ 3.10: an unroutable notice is confirmed like any other unless it is published
-``mandatory``, and a memory or disk alarm makes a publish hang without an error. Hence: always
-mandatory, always a time-out, and a window of confirms instead of one after the other.
+as ``mandatory``, and a memory or disk alarm makes a publish hang without an error. Confirmed
+publishing therefore always uses ``mandatory`` and a timeout. Confirms are awaited for a window of
+messages instead of one by one.
 
 The library's own publish takes 170–270 µs of processor time for each notice, most of it for tasks,
-time-outs and frames that are built field by field. Here a whole window is one write and one wait.
+timeouts and frames that are built field by field. Here a whole window is one write and one wait.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from axis.broker.connection import GONE
 from axis.broker.errors import PublishUnconfirmedError
 from axis.broker.frames import ID_DIGITS, notice_frames
 
-#: Messages that do not come back need no id to be matched by.
+#: Placeholder id for messages that RabbitMQ never returns, and that need no matching.
 _NO_ID: Final = "0" * ID_DIGITS
 
 #: A message to publish: exchange (empty for the default one), routing key, JSON body.
@@ -32,7 +33,7 @@ OutgoingMessage = tuple[str, str, bytes]
 
 
 class Publisher:
-    """Publishes on one channel, with a limited window of unconfirmed messages."""
+    """A publisher on one AMQP channel, with a limited window of unconfirmed messages."""
 
     def __init__(
         self,
@@ -45,10 +46,10 @@ class Publisher:
         """Create a publisher.
 
         Args:
-            channel: with publisher confirms; used for nothing else.
-            window: notices that one caller publishes before it waits for their confirms.
+            channel: a channel with publisher confirms that is used for nothing else.
+            window: number of notices that one caller publishes before it waits for their confirms.
             timeout_s: how long RabbitMQ has to confirm a window.
-            telling: without publisher confirms, for :meth:`tell_all`.
+            telling: a channel without publisher confirms, for :meth:`tell_all`.
         """
         self._channel = channel
         self._window = window
@@ -82,10 +83,10 @@ class Publisher:
         order = sorted(range(len(messages)), key=lambda place: messages[place][:2])
         failures: list[PublishUnconfirmedError | None] = [None] * len(messages)
         for start in range(0, len(order), self._window):
-            places = order[start : start + self._window]
-            answers = await self._publish([messages[place] for place in places])
-            for place, answer in zip(places, answers, strict=True):
-                failures[place] = answer
+            indexes = order[start : start + self._window]
+            results = await self._publish([messages[place] for place in indexes])
+            for place, result in zip(indexes, results, strict=True):
+                failures[place] = result
         return failures
 
     def tell_all(self, notices: Iterable[OutgoingMessage]) -> None:
@@ -116,13 +117,14 @@ class Publisher:
     async def _publish(
         self, messages: Sequence[OutgoingMessage]
     ) -> list[PublishUnconfirmedError | None]:
-        """Publish at most a window of notices and wait for all of them."""
+        """Publish at most one window of notices and wait for all their confirms."""
         channel = self._channel
         window = Window(len(messages))
         ids = [f"{getrandbits(128):0{ID_DIGITS}x}" for _ in messages]
         try:
             async with asyncio.timeout(self._timeout_s):
-                # The lock makes tags and bytes go in one order, also beside the library's own.
+                # The lock keeps delivery tags and writes in the same order, including the library's
+                # own.
                 async with channel.lock:
                     window.ends = channel.create_future()
                     await self._write(messages, ids, window)
@@ -158,7 +160,7 @@ class Publisher:
         try:
             await channel.write_queue.put(ChannelFrame(payload, should_close=False))
         except BaseException:
-            # Nothing was written: RabbitMQ counts on from where it was, and so must we.
+            # Nothing was written, so RabbitMQ's delivery tag did not advance. Roll ours back.
             channel.delivery_tag -= len(ids)
             for tag in tags:
                 confirms.pop(tag, None)

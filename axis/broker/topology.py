@@ -1,8 +1,8 @@
-"""Names and declares the exchanges and queues in RabbitMQ.
+"""Name and declare the exchanges and queues in RabbitMQ.
 
 All queues are quorum queues. Work queues have a delivery limit, and ``reject-publish`` where a
-length is set: the default would drop confirmed notices. Messages that cannot be processed end in a
-parking queue, where they are seen, and are never dropped.
+length is set, because the default would drop confirmed notices. Messages that cannot be processed
+are moved to a parking queue, where they stay visible, and are never dropped.
 """
 
 from __future__ import annotations
@@ -19,24 +19,24 @@ from axis.broker.errors import UnsafeQueueError
 from axis.delivery.lanes import Lane
 
 INTAKE_QUEUE: Final = "axis.intake"
-INTAKE_EXPRESS_QUEUE: Final = "axis.intake.express"  #: packages to examine first
+INTAKE_EXPRESS_QUEUE: Final = "axis.intake.express"  #: packages to validate first
 PARKED_QUEUE: Final = "axis.parked"  #: unprocessable messages, until the scheduler records them
 UNROUTED_QUEUE: Final = "axis.unrouted"  #: delivery notices to systems that have no queue
 DELIVERY_EXCHANGE: Final = "axis.delivery"
 PARKING_EXCHANGE: Final = "axis.parking"
 UNROUTED_EXCHANGE: Final = "axis.unrouted"
 DELIVERY_LIMIT: Final = 20
-_PAUSES_S: Final = (5, 300)  #: delays before a package that could not be judged is retried
+_PAUSES_S: Final = (5, 300)  #: delays before a package that could not be validated is retried
 SYSTEM_QUEUE_LENGTH: Final = 200_000
 
 
 def intake_queue(lane: Lane) -> str:
-    """Return the intake queue of a lane."""
+    """Return the name of the intake queue for a priority lane."""
     return INTAKE_EXPRESS_QUEUE if lane is Lane.EXPRESS else INTAKE_QUEUE
 
 
 def later_queue(lane: Lane, waited_s: float) -> str:
-    """Return the delay queue for a package that cannot be judged now.
+    """Return the name of the delay queue for a package that cannot be validated yet.
 
     From there RabbitMQ moves it back to the intake queue. A rejected message would come back at
     once, and up to RabbitMQ 4.2 every such return counts as a failure of the message.
@@ -44,19 +44,19 @@ def later_queue(lane: Lane, waited_s: float) -> str:
     Args:
         lane: the lane of the intake queue that it returns to.
         waited_s: seconds since the package was received. The longer it has waited, the less often
-            it is retried, so that it takes little time from others.
+            it is retried, so that it does not slow down other packages.
     """
     pause_s = _PAUSES_S[0] if waited_s < _PAUSES_S[-1] else _PAUSES_S[-1]
     return f"{intake_queue(lane)}.later-{pause_s}s"
 
 
 def system_queue(system_id: str, lane: Lane) -> str:
-    """Return the queue of a system for a lane; the routing key is the same."""
+    """Return the name of a system's queue for a lane, which is also the routing key."""
     return f"axis.system.{system_id}.{lane.value}"
 
 
 def account_of(system_id: str, prefix: str = "") -> str:
-    """Return the name shared by the user and the virtual host of a system with the AMQP API."""
+    """Return the RabbitMQ user and virtual host name of a system that uses the AMQP API."""
     return f"{prefix}system.{system_id}"
 
 
@@ -68,7 +68,7 @@ INTAKE_ARGUMENTS: Final[Mapping[str, str | int]] = {
     "x-dead-letter-exchange": PARKING_EXCHANGE,
     "x-dead-letter-strategy": "at-least-once",
 }
-#: Delay queues for packages that cannot be judged now, with their arguments.
+#: Delay queues for packages that cannot be validated yet, with their arguments.
 LATER_QUEUES: Final[Mapping[str, Mapping[str, str | int]]] = {
     later_queue(lane, pause_s): {
         "x-queue-type": "quorum",
@@ -92,7 +92,7 @@ async def declare_topology(channel: AbstractChannel) -> None:
     """Declare the exchanges and queues that every installation has. Idempotent.
 
     Raises:
-        UnsafeQueueError: one exists with other properties, under which notices could be lost.
+        UnsafeQueueError: a queue or exchange exists with properties that could lose notices.
     """
     with _named("an exchange"):
         await channel.exchange_declare(PARKING_EXCHANGE, exchange_type="fanout", durable=True)
@@ -119,7 +119,7 @@ async def declare_system_queues(channel: AbstractChannel, system_ids: Iterable[s
     """Declare the queues of systems that receive their deliveries through RabbitMQ, one per lane.
 
     Raises:
-        UnsafeQueueError: one exists with other properties, under which notices could be lost.
+        UnsafeQueueError: a queue exists with properties that could lose notices.
     """
     for system_id in system_ids:
         for lane in Lane:
@@ -141,25 +141,25 @@ async def declare_queue(
 
 
 @contextmanager
-def _named(what: str) -> Iterator[None]:
+def _named(default_name: str) -> Iterator[None]:
     """Turn RabbitMQ's precondition failure into an error that names the differing property."""
     try:
         yield
     except ChannelPreconditionFailed as error:
-        said = str(error)
-        name = re.search(r"for (?:queue|exchange) '([^']+)'", said)
-        setting = re.search(r"inequivalent arg '([^']+)'", said)
-        values = re.search(r"received (.+?) but current is (.+?)(?:$|[)\"])", said)
-        expected, got = values.groups() if values else ("–", said[:200])
+        text = str(error)
+        name = re.search(r"for (?:queue|exchange) '([^']+)'", text)
+        setting = re.search(r"inequivalent arg '([^']+)'", text)
+        values = re.search(r"received (.+?) but current is (.+?)(?:$|[)\"])", text)
+        expected, got = values.groups() if values else ("–", text[:200])
         raise UnsafeQueueError(
-            queue=name[1] if name else what,
+            queue=name[1] if name else default_name,
             setting=setting[1] if setting else "properties",
             got=_value(got),
             expected=_value(expected),
         ) from error
 
 
-def _value(said: str) -> str:
+def _value(text: str) -> str:
     """Extract a value from RabbitMQ's text, such as ``the value 'quorum' of type 'longstr'``."""
-    match = re.search(r"value '?([^']*?)'? of type", said)
-    return match[1] if match else said.strip().strip("'")
+    match = re.search(r"value '?([^']*?)'? of type", text)
+    return match[1] if match else text.strip().strip("'")

@@ -1,1 +1,1 @@
-"""The life of a delivery as tables: states, business statuses, lanes and deadlines. Pure."""
+"""Business rules for deliveries: states, business statuses, priority lanes and deadlines."""

@@ -1,4 +1,4 @@
-"""Retry policy: exponential backoff with jitter, and a circuit breaker per system. Pure.
+"""Retry notifications with exponential backoff, jitter and a circuit breaker per system.
 
 The breaker is closed while a system's queue accepts notifications. After ``threshold`` consecutive
 failures it opens: nothing is tried until ``next_try_at``, then a single delivery (half-open). Its
@@ -25,11 +25,11 @@ class Circuit(StrEnum):
 
 
 class Class(StrEnum):
-    """Who must act before a failed step can succeed."""
+    """The classification of a failure as permanent, transient or requiring an operator."""
 
-    PERMANENT = "permanent"  #: nobody: the delivery ends
-    TRANSIENT = "transient"  #: nobody: it is retried automatically
-    OPERATOR = "operator"  #: a person: the delivery is parked
+    PERMANENT = "permanent"  #: the delivery ends
+    TRANSIENT = "transient"  #: the delivery is retried automatically
+    OPERATOR = "operator"  #: the delivery is parked until an operator acts
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,9 +43,9 @@ class Pace:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Health:
-    """Recent success or failure of notifying a system."""
+    """The circuit breaker data of a system: consecutive failures and the next retry time."""
 
-    failures: int = 0  #: in a row
+    failures: int = 0  #: consecutive failures
     next_try_at: datetime | None = None
     opened_at: datetime | None = None
 
@@ -58,7 +58,7 @@ LONGEST_WAIT: Final = timedelta(days=1)
 
 
 def class_of(fault: Fault) -> Class:
-    """Return who must act on an error with this fault."""
+    """Classify a fault as permanent, transient or requiring an operator."""
     return {
         Fault.INPUT: Class.PERMANENT,
         Fault.OUTAGE: Class.TRANSIENT,
@@ -66,33 +66,33 @@ def class_of(fault: Fault) -> Class:
     }[fault]
 
 
-def delay(failures: int, pace: Pace, *, chance: float) -> timedelta:
-    """Return how long to wait after this many consecutive failures (at least 1).
+def delay(failures: int, policy: Pace, *, chance: float) -> timedelta:
+    """Return the backoff delay after a number of consecutive failures (at least 1).
 
     Args:
         failures: consecutive failures.
-        pace: the first and the longest wait.
+        policy: the initial and the maximum delay.
         chance: random number in [0, 1) for the jitter: the wait is 0.5 to 1.5 times the exponential
             one, so that many systems are not retried at the same moment.
     """
-    doubled: timedelta = pace.first * (1 << min(failures - 1, 20))
-    return min(doubled, pace.most) * (0.5 + chance)
+    doubled: timedelta = policy.first * (1 << min(failures - 1, 20))
+    return min(doubled, policy.most) * (0.5 + chance)
 
 
-def failed(health: Health, pace: Pace, *, now: datetime, chance: Callable[[], float]) -> Health:
-    """Return the health after a notification of the system failed."""
+def failed(health: Health, policy: Pace, *, now: datetime, chance: Callable[[], float]) -> Health:
+    """Return a system's updated circuit breaker data after a failed notification."""
     failures = health.failures + 1
-    opened = health.opened_at or (now if failures >= pace.threshold else None)
+    opened = health.opened_at or (now if failures >= policy.threshold else None)
     return replace(
         health,
         failures=failures,
-        next_try_at=now + delay(failures, pace, chance=chance()),
+        next_try_at=now + delay(failures, policy, chance=chance()),
         opened_at=opened,
     )
 
 
 def circuit(health: Health, *, now: datetime) -> Circuit:
-    """Return the state of a system's circuit breaker now."""
+    """Return the current state of a system's circuit breaker."""
     if health.next_try_at is not None and now < health.next_try_at <= now + LONGEST_WAIT:
         return Circuit.OPEN
     return Circuit.HALF_OPEN if health.opened_at is not None else Circuit.CLOSED

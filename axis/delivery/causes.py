@@ -1,4 +1,4 @@
-"""The causes for which a delivery is held, parked or ended: who must act, and what happens next.
+"""Describe the reasons why a delivery is held, parked or ended, and the next steps.
 
 A cause is a code that is stored with the delivery and recorded as ``reason`` in the ledger.
 """
@@ -14,7 +14,7 @@ from axis.errors import Fault, Lang, Refusal, catalogue
 
 
 class Owner(StrEnum):
-    """Who must act next."""
+    """The party that must act next on a delivery."""
 
     AXIS = "axis"  #: the axis, automatically
     OPERATOR = "operator"
@@ -23,7 +23,7 @@ class Owner(StrEnum):
     NOBODY = "nobody"  #: nobody: the delivery has ended
 
 
-#: Names of the owners, in English and Vietnamese.
+#: Names of the responsible parties, in English and Vietnamese.
 OWNERS: Final[Mapping[Owner, tuple[str, str]]] = {
     Owner.AXIS: ("the axis", "trục"),
     Owner.OPERATOR: ("the operator", "đơn vị vận hành trục"),
@@ -35,7 +35,7 @@ OWNERS: Final[Mapping[Owner, tuple[str, str]]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Cause:
-    """The meaning of a cause."""
+    """The description of why a delivery stopped, with the responsible party and next step."""
 
     owner: Owner
     en: str
@@ -44,7 +44,7 @@ class Cause:
     next_vi: str
 
     def of(self, lang: Lang) -> str:
-        """Return the cause in a language."""
+        """Return the description of the cause in the given language."""
         return self.vi if lang == "vi" else self.en
 
 
@@ -166,7 +166,7 @@ CAUSES: Final[Mapping[str, Cause]] = {
 #: The cause of deliveries whose system's queue rejects notices.
 QUEUE_REJECTS: Final = "queue-takes-nothing"
 
-#: Why deliveries wait that are neither held nor set aside; not stored, but seen from their state.
+#: Causes for waiting deliveries. They are not stored, but derived from the delivery's state.
 WAITING: Final[Mapping[str, Cause]] = {
     "waits-routed": Cause(
         owner=Owner.RECEIVER,
@@ -207,7 +207,7 @@ WAITING: Final[Mapping[str, Cause]] = {
 
 
 def reason_in_words(reason: str, lang: Lang) -> str:
-    """Return the ``reason`` of a ledger entry for people: a cause, or a code of the catalogue."""
+    """Return readable text for a ledger entry's ``reason``, a cause or an error code."""
     if reason in CAUSES:
         return CAUSES[reason].of(lang)
     if reason in catalogue():

@@ -1,4 +1,4 @@
-"""Decide what a recall, update or replacement (BussinessDocType 1, 2, 3) does. Pure.
+"""Compute the effects of a recall, update or replacement (BussinessDocType 1, 2, 3).
 
 A change names its target in Bussiness/DocumentId. If that is missing or unknown, the target is the
 first ResponseFor that names a document of this sender, by DocumentId or else by number, else the
@@ -28,7 +28,7 @@ from axis.errors import AxisError
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RequestedChange:
-    """A delivery that a change applies to, and what is asked of its receiver."""
+    """A delivery that a recall, update or replacement applies to, with the request kind."""
 
     kind: Kind
     target: Addressed
@@ -36,15 +36,15 @@ class RequestedChange:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Plan:
-    """The effects of a change."""
+    """The effects of a recall, update or replacement on earlier deliveries."""
 
     asked: tuple[RequestedChange, ...] = ()
     #: (a delivery of the original, the new address) for each added receiver
     added: tuple[tuple[Addressed, str], ...] = ()
     back: tuple[str, ...] = ()  #: addresses that get this package instead of the original
-    #: of a recall: the DocumentId of a document that has not arrived yet
+    #: for a recall, the DocumentId of a document that has not arrived yet
     waits_for: str | None = None
-    #: of an update with a DocumentId of its own: that of its document, if the axis never had it
+    #: for an update with its own DocumentId, the original's DocumentId if the axis never had it
     missing_original: str | None = None
 
 
@@ -53,7 +53,7 @@ NOTHING = Plan()
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Known:
-    """The stored facts about the documents that a change may refer to."""
+    """Stored data about the documents that a recall, update or replacement may refer to."""
 
     deliveries: Mapping[str, Sequence[Addressed]]  #: by DocumentId, oldest first
     taken_off: Collection[UUID] = ()  #: deliveries whose receivers were removed by an update
@@ -68,11 +68,14 @@ class Known:
     added: Mapping[str, str] = field(default_factory=dict)
     #: by address of an added receiver that another axis serves: the system id of that axis
     added_at_peers: Mapping[str, str | None] = field(default_factory=dict)
-    addressed_systems: Collection[str | None] = ()  #: those of the change's own addressees
+    addressed_systems: Collection[str | None] = ()  #: the systems of the change's addressees
 
 
 def named_in(envelope: DocumentEnvelope) -> tuple[str, ...]:
-    """Return every DocumentId or number that a change may refer to, for a single look-up."""
+    """Return every DocumentId or document number that a change package may refer to.
+
+    The caller can then load all of them with a single query.
+    """
     business = envelope.business
     ids = [envelope.document_id, business.document_id or ""]
     ids += [answered.name for answered in envelope.response_for]
@@ -81,7 +84,7 @@ def named_in(envelope: DocumentEnvelope) -> tuple[str, ...]:
 
 
 def receivers_in(envelope: DocumentEnvelope) -> tuple[str, ...]:
-    """Return every address that a change names, to look up their offices."""
+    """Return every receiver address in a recall, update or replacement."""
     business = envelope.business
     codes: list[str] = [
         *envelope.addresses,
@@ -99,15 +102,15 @@ def plan_change(
     received_at: datetime | None = None,
     reachable: Sequence[str] | None = None,
 ) -> Plan:
-    """Return the effects of a change package on earlier packages.
+    """Return the effects of a recall, update or replacement on earlier packages.
 
     Args:
         envelope: a package of type 1, 2 or 3.
         senders: the office in From, and the closed offices that it succeeded.
         known: the stored facts, without this package.
         received_at: when the axis received the change; later packages are not affected.
-        reachable: the added receivers that this axis serves, with the members of added groups;
-            None: as the package lists them.
+        reachable: the added receivers that this axis serves, with the members of added groups. If
+            None, the receivers that the package lists are used.
 
     Raises:
         AxisError: ``change.not-sender``: another office sent the document.
@@ -179,7 +182,7 @@ def _target(
     itself = envelope.document_id
     if _without_recalls(from_sender.get(itself, ())):
         return itself
-    # An id that begins with this sender's code is its own, even if another office used the same id.
+    # An id that begins with the sender's code belongs to it, even if another office used it too.
     foreign = not itself.startswith(f"{envelope.sender.organ_id},")
     if not named and foreign and _without_recalls(all_.get(itself, ())):
         raise AxisError("change.not-sender", sender=envelope.sender.organ_id, document_id=itself)
@@ -189,7 +192,7 @@ def _target(
 def _one(
     deliveries: Sequence[Addressed], envelope: DocumentEnvelope, document_id: str, known: Known
 ) -> list[Addressed]:
-    """Return the deliveries of the document that the change refers to.
+    """Return the deliveries of the single document that a change package refers to.
 
     Documents that were recalled, or that nobody has or will receive, count only if no other
     matches.
@@ -227,27 +230,28 @@ def _update(
 ) -> Plan:
     receivers = envelope.business.receivers
     added = {r.organ_id for r in receivers if r.receiver_type is ReceiverType.ADDED}
-    # Some eOffice systems resend the whole list: receivers that stay are listed as removed and as
-    # added.
+    # Some eOffice systems resend the whole list, so remaining receivers are listed as both removed
+    # and added.
     removed = {r.organ_id for r in receivers if r.receiver_type is ReceiverType.REMOVED} - added
-    off = _deliveries_to(document, removed, known)
-    there = [
+    removed_deliveries = _deliveries_to(document, removed, known)
+    remaining = [
         delivery
         for delivery in document
-        if delivery.delivery_id not in known.taken_off and delivery not in off
+        if delivery.delivery_id not in known.taken_off and delivery not in removed_deliveries
     ]
     having = [
-        delivery for delivery in there if delivery.is_left and delivery.status_code != REFUSED
+        delivery for delivery in remaining if delivery.is_left and delivery.status_code != REFUSED
     ]
     has = {delivery.address for delivery in having}
     offices = {delivery.office_id for delivery in having}
     had = {delivery.address for delivery in document} - has
     new = _added(envelope, reachable)
-    stays = _deliveries_to(there, {*envelope.addresses, *added, *new}, known)
+    stays = _deliveries_to(remaining, {*envelope.addresses, *added, *new}, known)
     wanted = [
         code
         for code in new
-        if code not in has and known.added.get(code) not in offices  # it may have several codes
+        # an office may have several codes
+        if code not in has and known.added.get(code) not in offices
     ]
     originals = {
         code: original
@@ -260,7 +264,7 @@ def _update(
         asked=(
             *(
                 RequestedChange(kind=Kind.REMOVAL, target=delivery)
-                for delivery in off
+                for delivery in removed_deliveries
                 if delivery.delivery_id not in known.taken_off
             ),
             *(RequestedChange(kind=Kind.UPDATE, target=delivery) for delivery in stays),
@@ -273,18 +277,19 @@ def _update(
 
 
 def _version_for(address: str, document: Sequence[Addressed], known: Known) -> Addressed | None:
-    """Return a delivery of the earlier version that an added receiver can get, if there is one.
+    """Find the delivery of an earlier document version to send to an added receiver.
 
-    Another axis routes by signed data alone, and earlier versions do not name the receiver. It can
-    only hand on a version that it has, and does so if the update is addressed to an office there.
+    Another axis routes by signed data alone, and earlier versions do not name the receiver. That
+    axis can only forward a version that it has, and does so if the update is addressed to one of
+    its offices.
     """
     if address not in known.added_at_peers:
         return document[-1]
     peer = known.added_at_peers[address]
     if peer not in known.addressed_systems:
         return None
-    there = (delivery for delivery in reversed(document) if delivery.system_id == peer)
-    return next((delivery for delivery in there if delivery.fetched or delivery.is_left), None)
+    at_peer = (delivery for delivery in reversed(document) if delivery.system_id == peer)
+    return next((delivery for delivery in at_peer if delivery.fetched or delivery.is_left), None)
 
 
 def _replace(
@@ -294,7 +299,7 @@ def _replace(
     all_: Mapping[str, Sequence[Addressed]],
     known: Known,
 ) -> Plan:
-    asked: dict[UUID, RequestedChange] = {}
+    requests: dict[UUID, RequestedChange] = {}
     for replacement in envelope.business.replacements:
         if not all_.get(replacement.document_id):
             continue
@@ -309,16 +314,16 @@ def _replace(
             sent = _deliveries_to(sent, replacement.organ_ids, known)
         if sent:
             for delivery in _one(sent, envelope, replacement.document_id, known):
-                asked[delivery.delivery_id] = RequestedChange(kind=Kind.REPLACE, target=delivery)
-    return Plan(asked=tuple(asked.values()))
+                requests[delivery.delivery_id] = RequestedChange(kind=Kind.REPLACE, target=delivery)
+    return Plan(asked=tuple(requests.values()))
 
 
 def _deliveries_to(
     deliveries: Sequence[Addressed], addresses: Collection[str], known: Known
 ) -> list[Addressed]:
-    """Return the deliveries to these addresses, including redirected ones."""
-    standing = {code: known.offices.get(code, ()) for code in addresses}
-    return reached(deliveries, addresses=standing, by_group=known.by_group)
+    """Return the deliveries to the given addresses, including redirected deliveries."""
+    offices = {code: known.offices.get(code, ()) for code in addresses}
+    return reached(deliveries, addresses=offices, by_group=known.by_group)
 
 
 def _without_recalls(deliveries: Sequence[Addressed]) -> list[Addressed]:

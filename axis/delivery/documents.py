@@ -1,4 +1,4 @@
-"""Tell different documents with the same DocumentId apart. Pure.
+"""Distinguish between different documents that share a DocumentId.
 
 A DocumentId is free text written by an eOffice, not a unique key: some write ``N/A``, some reuse a
 number, some create a document again when the response was lost. Packages are the same document if
@@ -24,12 +24,12 @@ UPDATE: Final = 2  #: BussinessDocType of an update
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Addressed:
-    """A delivery of a document package, with the fields that statuses and changes need."""
+    """A delivery of a document, with the fields needed to match statuses and changes."""
 
     package_id: UUID
     delivery_id: UUID
     document_id: str
-    sender_office: str  #: of the document
+    sender_office: str  #: the office that sent the document
     business_type: int
     office_id: str  #: the office that receives it
     address: str  #: OrganId as the document's sender wrote it
@@ -44,11 +44,11 @@ class Addressed:
     subject: str | None = None
     #: digests of the attachments; looked up only if nothing else distinguishes the documents
     contents: str | None = None
-    changed: UUID | None = None  #: an update or replacement: the package that it changed
+    changed: UUID | None = None  #: for an update or replacement, the package that it changed
 
     @property
     def is_left(self) -> bool:
-        """Whether its receiver may have the document, or may still get it."""
+        """Whether the receiver may already have the document, or may still get it."""
         return self.state not in FINAL or (
             self.state is not State.RECALLED
             and may_have(self.state, self.status_code, fetched=self.fetched)
@@ -56,7 +56,7 @@ class Addressed:
 
 
 def documents(deliveries: Sequence[Addressed]) -> list[list[Addressed]]:
-    """Group the deliveries by document, oldest first."""
+    """Group deliveries by the document that they belong to, oldest first."""
     groups: list[list[Addressed]] = []
     of_package: dict[UUID, list[Addressed]] = {}
     for delivery in deliveries:
@@ -91,7 +91,7 @@ def _group_of(
 
 
 def _is_update_of(update: Addressed, document: Addressed) -> bool:
-    """Return whether an update with a DocumentId of its own came before this, its document."""
+    """Return whether an update with its own DocumentId arrived before this document."""
     return (
         update.business_type == UPDATE
         and update.sender_office == document.sender_office
@@ -101,7 +101,7 @@ def _is_update_of(update: Addressed, document: Addressed) -> bool:
 
 
 def is_same(first: Addressed, second: Addressed) -> bool:
-    """Return whether two packages with one DocumentId are the same document, sent again."""
+    """Return whether two packages with the same DocumentId contain the same document."""
     return (
         first.sender_office == second.sender_office
         and first.sign == second.sign
@@ -118,7 +118,7 @@ def is_numbered(sign: str | None) -> bool:
 def narrow(
     groups: list[list[Addressed]], *, signs: Collection[str | None], subject: str | None = None
 ) -> list[list[Addressed]]:
-    """Filter documents by number, then by subject; a filter that matches none is skipped."""
+    """Filter documents by number, then by subject, skipping a filter that matches nothing."""
     for fits in (lambda sent: sent.sign in signs, lambda sent: sent.subject == subject):
         if len(groups) > 1:
             groups = [group for group in groups if fits(group[0])] or groups
@@ -131,10 +131,10 @@ def reached(
     addresses: Mapping[str, Collection[str]],
     by_group: Mapping[str, Collection[UUID]] = MappingProxyType({}),
 ) -> list[Addressed]:
-    """Return the deliveries to these receivers, and the redirected deliveries that replaced them.
+    """Return the deliveries to the given receivers, including redirected replacements.
 
     Args:
-        deliveries: of one document or several, in the order of their positions.
+        deliveries: the deliveries of one or more documents, in the order of their positions.
         addresses: the receivers' codes as written now, with the offices that each code stands for.
         by_group: by group id, the deliveries to members of the group.
     """

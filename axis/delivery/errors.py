@@ -6,13 +6,16 @@ from axis.errors import AxisError
 
 
 class TransitionRefusedError(AxisError):
-    """This cannot happen to a delivery in this state."""
+    """The event is not allowed in the delivery's current state."""
 
     code = "delivery.transition"
 
 
 class DeliveryUnknownError(AxisError):
-    """There is no such delivery for this system; whether another system has it is not told."""
+    """The delivery does not exist for the calling system.
+
+    The error does not reveal whether the delivery belongs to another system.
+    """
 
     code = "delivery.unknown"
 

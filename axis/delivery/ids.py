@@ -1,4 +1,4 @@
-"""Derives the ids of packages and deliveries from their content.
+"""Derive the ids of packages and deliveries from their content.
 
 The same bytes from the same system are the same package, however often and through whichever API
 they arrive, and have the same deliveries. This makes every later step idempotent.

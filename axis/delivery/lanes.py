@@ -1,4 +1,7 @@
-"""Two lanes, so that urgent documents never wait behind others (QCVN 102, OtherInfo/Priority)."""
+"""Assign deliveries to the express or the normal priority lane.
+
+Urgent documents therefore never wait behind others (QCVN 102, OtherInfo/Priority).
+"""
 
 from __future__ import annotations
 
@@ -6,12 +9,12 @@ from enum import StrEnum
 
 
 class Lane(StrEnum):
-    """The lane of a delivery to a system."""
+    """The priority class of a delivery: express or normal."""
 
     EXPRESS = "express"  #: Priority 1 khẩn … 4 hỏa tốc hẹn giờ
     NORMAL = "normal"  #: Priority 0 thường
 
 
 def lane_of(priority: int) -> Lane:
-    """Return the lane for a Priority (0…4)."""
+    """Return the delivery lane for an edXML Priority value (0 to 4)."""
     return Lane.EXPRESS if priority >= 1 else Lane.NORMAL

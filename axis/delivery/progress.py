@@ -1,4 +1,4 @@
-"""The overall progress of a document, summed up from its deliveries. Pure."""
+"""Summarise the overall progress of a document from the states of its deliveries."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from axis.delivery.states import FINAL, State
 
 
 class Sum(StrEnum):
-    """The overall progress of a document."""
+    """The overall delivery progress of a document across all its receivers."""
 
     NOWHERE = "nowhere"  #: no deliveries: the package was refused, or is a status
     UNDER_WAY = "under-way"  #: no receiver has confirmed it yet, some still can
@@ -21,7 +21,10 @@ class Sum(StrEnum):
 
 
 def sum_up(states: Iterable[State]) -> Sum:
-    """Return the progress of a document; of a redirected delivery only its replacement counts."""
+    """Return the overall progress of a document from the states of its deliveries.
+
+    A redirected delivery is ignored, because its replacement is counted.
+    """
     counted = [state for state in states if state is not State.REDIRECTED]
     if not counted:
         return Sum.NOWHERE

@@ -1,4 +1,4 @@
-"""The rules that decide which attachments put their deliveries into quarantine."""
+"""Decide which attachments cause their deliveries to be quarantined."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ _OPTIONAL: Final = frozenset({FindingCode.EXECUTABLE, FindingCode.ARCHIVE_UNREAD
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class QuarantinePolicy:
-    """What an installation quarantines."""
+    """The settings that determine which attachments are quarantined."""
 
-    quarantines_executables: bool = True  #: False: they are delivered with a warning
+    quarantines_executables: bool = True  #: if False, they are delivered with a warning
     blocked: frozenset[bytes] = frozenset()  #: SHA-256 of the files that an operator has blocked
 
     def apply(
@@ -54,7 +54,7 @@ def can_quarantine(delivery: Delivery) -> bool:
 
 
 def selects_quarantine(selection: Mapping[str, object]) -> bool:
-    """Return whether an operator's filter names quarantined deliveries deliberately.
+    """Return whether an operator's filter explicitly selects quarantined deliveries.
 
     A release of everything for an office or a system must not release malware along with it.
     """

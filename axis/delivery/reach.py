@@ -1,8 +1,8 @@
-"""Connection checks, and what they and the other calls say about a system; pure.
+"""Determine whether a system is reachable, from connection checks and its last requests.
 
-A connection check is a message from the axis to a system, of the type ``connection-check``. The
-system confirms it by itself and keeps nothing. It is no package: it has no bytes, sender or ledger
-entry, so no list, figure or deadline of documents includes it.
+A connection check is a message of the type ``connection-check`` from the axis to a system. The
+system confirms it automatically and stores nothing. It is not a package and has no body, sender or
+ledger entry, so it does not appear in any list, statistics or deadline of documents.
 """
 
 from __future__ import annotations
@@ -16,43 +16,46 @@ from uuid import UUID
 
 CONNECTION_CHECK: Final = "connection-check"
 
-#: A system that was heard within this time can be reached.
+#: A system that was active within this time counts as reachable.
 RECENT: Final = timedelta(hours=1)
 
-#: The version in the ids of connection checks; those of packages and deliveries have version 5.
+#: The UUID version of connection check ids. Package and delivery ids have version 5.
 _VERSION: Final = 8
 
 
 class Reach(StrEnum):
-    """Whether the documents for an office can reach its system now."""
+    """The current reachability of an office's system."""
 
-    SILENT = "silent"  #: its system answers connection checks, but not the last one
-    UNKNOWN = "unknown"  #: its system answers no connection checks, and did not call lately
+    SILENT = "silent"  #: its system supports connection checks, but missed the last one
+    UNKNOWN = "unknown"  #: its system supports no connection checks and has no recent request
     NO_SYSTEM = "no-system"  #: no connected system acts for it
     REACHED = "reached"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LastCall:
-    """When a system called last, through which API, and what it did last."""
+    """The time and API of a system's last request, and the times of its latest actions."""
 
     at: datetime
     door: str
-    fetched_at: datetime | None = None  #: a document
-    confirmed_at: datetime | None = None  #: a document
-    answers_checks: bool | None = None  #: whether it said so when it last asked for its mailbox
+    fetched_at: datetime | None = None  #: when it last fetched a document
+    confirmed_at: datetime | None = None  #: when it last confirmed a document
+    answers_checks: bool | None = None  #: as declared in its last mailbox request
     checked_at: datetime | None = None  #: when the last connection check was sent
-    answered_at: datetime | None = None  #: a connection check
+    answered_at: datetime | None = None  #: when it last answered a connection check
 
     @property
     def received_at(self) -> datetime | None:
-        """When it last proved that what the axis sends arrives; a call alone does not prove it."""
+        """The time of the system's latest fetch, confirmation or connection check answer.
+
+        These prove that messages from the axis arrive. Other requests do not.
+        """
         proofs = (self.fetched_at, self.confirmed_at, self.answered_at)
         return max((at for at in proofs if at is not None), default=None)
 
     @property
     def is_unanswered(self) -> bool:
-        """Whether the last connection check waits for its answer."""
+        """Whether the system has not yet answered the last connection check."""
         received_at = self.received_at
         return self.checked_at is not None and (
             received_at is None or received_at < self.checked_at
@@ -62,10 +65,10 @@ class LastCall:
 def reach_of(
     call: LastCall | None, *, now: datetime, patience: timedelta
 ) -> tuple[Reach, datetime | None]:
-    """Return whether a connected system can be reached, and when it was last heard.
+    """Return whether a connected system is reachable, and when it was last active.
 
     Args:
-        call: the last call of the system; None if it never called.
+        call: the system's latest activity, or None if it never sent a request.
         now: the current time.
         patience: the time in which a connection check must be answered.
     """
@@ -74,14 +77,14 @@ def reach_of(
     checked_at = call.checked_at if call.answers_checks and call.is_unanswered else None
     if checked_at is not None and now - checked_at >= patience:
         return Reach.SILENT, call.received_at
-    heard_at = max(call.at, call.received_at or call.at)
-    if now - heard_at <= RECENT:
-        return Reach.REACHED, heard_at
-    return (Reach.SILENT if call.answers_checks else Reach.UNKNOWN), heard_at
+    active_at = max(call.at, call.received_at or call.at)
+    if now - active_at <= RECENT:
+        return Reach.REACHED, active_at
+    return (Reach.SILENT if call.answers_checks else Reach.UNKNOWN), active_at
 
 
 def check_id(system_id: str, sent_at: datetime) -> UUID:
-    """Return the id of a connection check, by which its answer is recognised."""
+    """Return the id of a connection check, which is used to match its answer."""
     digest = hashlib.sha256(f"{system_id} {sent_at.timestamp()}".encode()).digest()
     number = int.from_bytes(digest[:16], "big")
     number &= ~(0xF << 76 | 0x3 << 62)

@@ -1,4 +1,4 @@
-"""Finds the office and system for a delivery in the current directory. Pure."""
+"""Find the receiving office and system of a delivery in the current directory."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def route_now(
     *,
     document_type: str | None = None,
 ) -> Way:
-    """Return the route of a delivery by the directory at the time ``now``.
+    """Return the route of a delivery according to the directory at the time ``now``.
 
     ``document_type``, such as ``Công văn``, may decide between the successors of a divided office.
     """

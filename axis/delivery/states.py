@@ -1,7 +1,7 @@
-"""The transport states of a delivery (one package for one office), as one transition table.
+"""Define the transport states of a delivery and the transitions between them.
 
-What the receiving office does with the document (business statuses 01 … 16) is kept separately, in
-:mod:`axis.delivery.status_rules`.
+A delivery is one package for one office. The receiving office's processing of the document
+(business statuses 01 … 16) is tracked separately, in :mod:`axis.delivery.status_rules`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from axis.delivery.errors import DeliveryOverError, TransitionRefusedError
 
 
 class State(StrEnum):
-    """How far a delivery got."""
+    """The transport state of a delivery."""
 
     HELD = "held"  #: the office has no system now that could fetch the document
     ROUTED = "routed"  #: in the mailbox of the office's system
@@ -24,7 +24,7 @@ class State(StrEnum):
     REFUSED = "refused"  #: the system has refused them
     EXPIRED = "expired"  #: not fetched within its time to live
     RECALLED = "recalled"  #: recalled before it was fetched; never handed out
-    UNDELIVERABLE = "undeliverable"  #: cancelled by a person
+    UNDELIVERABLE = "undeliverable"  #: cancelled by an operator
     REDIRECTED = "redirected"  #: replaced by a delivery to another office
     PARKED = "parked"  #: parked with a cause and an owner; not handed out until released
 
@@ -32,7 +32,7 @@ class State(StrEnum):
 class Event(StrEnum):
     """Events that change the state of a delivery."""
 
-    RELEASE = "release"  #: it has a system now, or its system is notified again
+    RELEASE = "release"  #: the delivery has a system now, or its system is notified again
     OFFER = "offer"  #: RabbitMQ has the notification in the system's queue
     FETCH = "fetch"
     CONFIRM = "confirm"
@@ -46,9 +46,9 @@ class Event(StrEnum):
     SEND_AGAIN = "send-again"  #: the sender has sent the same bytes again
 
 
-#: A system may confirm at any time what it has fetched (:func:`axis.delivery.transitions.move`
-#: checks that it has), and a delivery that ended without handover reopens when the sender sends the
-#: package again.
+#: A system may confirm a delivery at any time after fetching it, which
+#: :func:`axis.delivery.transitions.move` checks. A delivery that ended without handover reopens
+#: when the sender sends the package again.
 TRANSITIONS: Final[Mapping[State, Mapping[Event, State]]] = {
     State.HELD: {
         Event.RELEASE: State.ROUTED,
@@ -142,7 +142,7 @@ OPEN: Final = frozenset({State.ROUTED, State.OFFERED, State.FETCHED})
 #: States in which the bytes have not been handed over yet, but still can be.
 UNDELIVERED: Final = frozenset({State.HELD, State.ROUTED, State.OFFERED, State.PARKED})
 
-#: States that end only when a person or a system acts.
+#: Final states, which change only when a user or a system acts.
 FINAL: Final = frozenset(
     {
         State.CONFIRMED,
@@ -159,19 +159,19 @@ OVER: Final = FINAL - {State.CONFIRMED}
 
 
 def advance(state: State, event: Event) -> State:
-    """Return the state after ``event``.
+    """Return the state of a delivery after ``event``.
 
     Raises:
         DeliveryOverError: the delivery has already ended in another way; nothing changes.
         TransitionRefusedError: the event is not allowed in this state; nothing changes.
     """
-    after = TRANSITIONS[state].get(event)
-    if after is None:
+    new_state = TRANSITIONS[state].get(event)
+    if new_state is None:
         raise refusal_of(state, event)
-    return after
+    return new_state
 
 
 def refusal_of(state: State, event: Event) -> DeliveryOverError | TransitionRefusedError:
-    """Return the error for an event that is not allowed in this state."""
+    """Return the error for an event that is not allowed in a delivery's state."""
     kind = DeliveryOverError if state in OVER else TransitionRefusedError
     return kind(state=state.value, event=event.value)

@@ -1,8 +1,8 @@
-"""The business statuses of a delivery (01 … 06, 13, 15, 16): their order and effects, as tables.
+"""Define the allowed order and the effects of business statuses (01 … 06, 13, 15, 16).
 
-Business statuses are independent of the transport states: a status never changes a delivery's
+Business statuses are independent of the transport states. A status never changes a delivery's
 state, and a transport step never sets a status. A repeated or late status is recorded and changes
-nothing; one that contradicts an earlier status is refused with an error code (QCVN 102:2016; QĐ
+nothing. A status that contradicts an earlier one is refused with an error code (QCVN 102:2016; QĐ
 28/2018/QĐ-TTg).
 """
 
@@ -17,12 +17,12 @@ from uuid import UUID
 from axis.delivery.states import UNDELIVERED, State
 from axis.errors import AxisError
 
-#: The refusal of a status that came before the registration (03).
+#: The error code for a status that arrives before the registration (03).
 UNREGISTERED: Final = "status.before-registration"
 
 
 class Effect(StrEnum):
-    """The effect of an incoming status."""
+    """The effect of an incoming business status: it advances or repeats the current one."""
 
     ADVANCE = "advance"  #: this is now the delivery's status
     REPEAT = "repeat"  #: accepted and recorded; nothing changes
@@ -113,7 +113,7 @@ class Outcome(StrEnum):
 
 
 class Kind(StrEnum):
-    """What is asked of a receiver."""
+    """The kind of change that a sender requests from a receiver, such as a recall."""
 
     RECALL = "recall"  #: a package with BussinessDocType 1
     UPDATE = "update"  #: BussinessDocType 2
@@ -136,7 +136,7 @@ ANSWERING: Final[Mapping[Outcome | None, Mapping[str, Cell]]] = {
     Outcome.MOOT: {"15": _REPEAT, "16": _REPEAT},
 }
 
-#: States in which a receiver cannot have the document, unless an earlier status of it says so.
+#: States in which a receiver cannot have the document, unless it has already reported a status.
 NEVER_GIVEN_OUT: Final = frozenset(
     {State.HELD, State.PARKED, State.RECALLED, State.REDIRECTED, State.UNDELIVERABLE}
 )
@@ -146,14 +146,17 @@ NEVER_GIVEN_OUT: Final = frozenset(
 class Request:
     """A recall, update or replacement, as a request to the receiver of one delivery."""
 
-    package_id: UUID  #: of the package that asks
+    package_id: UUID  #: the package that requests the change
     target_package_id: UUID
-    delivery_id: UUID  #: of the target
+    delivery_id: UUID  #: the delivery of the target package
     kind: Kind
     outcome: Outcome
 
     def goes_with(self, other: Request) -> bool:
-        """Return whether one answer covers both requests, as for all that recall the document."""
+        """Return whether a receiver's single answer covers both change requests.
+
+        This is the case if both recall the document, or if both come from the same package.
+        """
         both_stop = self.kind in STOPS and other.kind in STOPS
         return both_stop or self.package_id == other.package_id
 
@@ -167,7 +170,7 @@ def follow(
     reporter: str,
     fetched: bool = False,
 ) -> Effect:
-    """Return the effect of a receiver's status (01 … 06) on a delivery.
+    """Return the effect of a receiver's business status (01 … 06) on a delivery.
 
     Args:
         status_code: the delivery's current status; None before the first one.
@@ -178,7 +181,7 @@ def follow(
         fetched: whether the receiver's system ever fetched the bytes, whatever the state is now.
 
     Raises:
-        AxisError: the status contradicts an earlier one; the code says how.
+        AxisError: the status contradicts an earlier one; the error code identifies the conflict.
     """
     if status_code is None and state in NEVER_GIVEN_OUT and not fetched:
         raise AxisError(
@@ -194,33 +197,36 @@ def follow(
 def answer(
     requests: Sequence[Request], *, comes: str, document_id: str, reporter: str
 ) -> tuple[Effect, Request]:
-    """Return the effect of 15 or 16, and the request it answers: the latest one without an answer.
+    """Return the effect of status 15 (agree) or 16 (refuse), and the request it answers.
+
+    The status answers the latest pending change request, if there is one.
 
     Args:
-        requests: to this receiver about this document, oldest first.
+        requests: the change requests to this receiver about this document, oldest first.
         comes: the incoming status, 15 or 16.
-        document_id: for the refusal.
-        reporter: OrganId, for the refusal.
+        document_id: for the error message.
+        reporter: OrganId, for the error message.
 
     Raises:
         AxisError: ``status.no-request``: there is no request to answer.
         AxisError: ``status.answered-before``: the receiver already gave the opposite answer.
     """
-    waits = [request for request in requests if request.outcome is Outcome.PENDING]
+    pending = [request for request in requests if request.outcome is Outcome.PENDING]
     same = Outcome.AGREED if comes == "15" else Outcome.REFUSED
     known = [
         request for request in requests if request.outcome in {same, Outcome.STOPPED, Outcome.MOOT}
     ]
-    meant = waits or known or list(requests)
-    outcome = meant[-1].outcome if meant else None
+    candidates = pending or known or list(requests)
+    outcome = candidates[-1].outcome if candidates else None
     effect = _effect(ANSWERING[outcome][comes], outcome, comes, document_id, reporter)
-    return effect, meant[-1]
+    return effect, candidates[-1]
 
 
 def may_have(state: State, status_code: str | None, *, fetched: bool = False) -> bool:
-    """Return whether a receiver may have a document, by transport state or by its own statuses.
+    """Return whether a receiver may have a document, given the delivery's state and status.
 
-    After a refusal the answer is no: the system has declared that it did not keep the document.
+    After a refusal the result is False, because the system has declared that it did not keep the
+    document.
     """
     if state in {State.FETCHED, State.CONFIRMED} or status_code is not None:
         return True
@@ -230,7 +236,7 @@ def may_have(state: State, status_code: str | None, *, fetched: bool = False) ->
 def initial_outcome(
     kind: Kind, state: State, status_code: str | None, *, fetched: bool = False
 ) -> Outcome:
-    """Return the initial outcome of a request about a delivery in this state."""
+    """Return the initial outcome of a change request, given the delivery's state."""
     if may_have(state, status_code, fetched=fetched):
         return Outcome.PENDING
     if state in UNDELIVERED:
@@ -239,11 +245,11 @@ def initial_outcome(
 
 
 def statuses() -> Collection[str]:
-    """Return all receiver's statuses in the table."""
+    """Return the status codes that a receiver can report on a document (01 … 06)."""
     return COURSE[None].keys()
 
 
-def _effect(cell: Cell, before: str | None, comes: str, document_id: str, reporter: str) -> Effect:
+def _effect(cell: Cell, before: str | None, incoming: str, document_id: str, reporter: str) -> Effect:
     if isinstance(cell, Effect):
         return cell
-    raise AxisError(cell, document_id=document_id, reporter=reporter, status=comes, before=before)
+    raise AxisError(cell, document_id=document_id, reporter=reporter, status=incoming, before=before)

@@ -1,11 +1,13 @@
 """Find the delivery that a business status refers to, and the effect of the status.
 
-A status package names its document by DocumentId (QCVN 102, ResponseFor), and several packages may
+A status package names its document by DocumentId (QCVN 102, ResponseFor). Several packages may
 share one DocumentId: the document, its update, its replacement, or an unrelated document
 (:mod:`axis.delivery.documents`). The status applies to the latest package of the document that it
-advances, else to the latest that it repeats; if it fits none, the latest one gives the error. An
-office reports on its own deliveries and on those of the closed offices whose documents it now
-receives; only the sender asks for a document back (13).
+advances, or else to the latest package that it repeats. If it fits none, the latest package
+determines the error.
+
+An office reports on its own deliveries and on the deliveries of closed offices whose documents it
+now receives. Only the sender can ask for a document back (status 13).
 """
 
 from __future__ import annotations
@@ -26,14 +28,15 @@ FROM_SENDER: Final = frozenset({"13"})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Meaning:
-    """The delivery that a status refers to, and its effect."""
+    """The delivery that a business status refers to, and the effect of the status."""
 
     package_id: UUID  #: the document package
     delivery_id: UUID
     effect: Effect
-    request: Request | None = None  #: 15, 16: the request that is answered
-    document: frozenset[UUID] = frozenset()  #: 15, 16: the packages of the document
-    asks: tuple[Addressed, ...] = ()  #: 13: every delivery that this receiver is asked to give back
+    request: Request | None = None  #: for 15 and 16, the request that is answered
+    document: frozenset[UUID] = frozenset()  #: for 15 and 16, the packages of the document
+    #: for 13, the deliveries that this receiver is asked to return
+    asks: tuple[Addressed, ...] = ()
 
 
 def relate(
@@ -49,18 +52,18 @@ def relate(
     sign: str | None = None,
     received_at: datetime | None = None,
 ) -> Meaning:
-    """Return the delivery that a status refers to, and its effect.
+    """Return the delivery that a business status refers to, and the status's effect.
 
     Args:
         status_code: two digits.
         document_id: the DocumentId in ResponseFor.
         reporter: OrganId in From.
-        reporter_office: the office behind ``reporter``; for a closed one, that which receives its
-            documents.
+        reporter_office: the office that ``reporter`` identifies. For a closed office, the successor
+            that receives its documents.
         target: ResponseFor/OrganId with its office, if the directory knows it, and the closed
             offices whose documents that office receives.
         deliveries: all deliveries of accepted document packages with this DocumentId, oldest first.
-        requests: the changes asked of the reporter about these documents, oldest first.
+        requests: the change requests to the reporter about these documents, oldest first.
         inherited: closed offices whose documents the reporter receives.
         sign: number and notation in ResponseFor.
         received_at: when the axis received the status.
@@ -70,7 +73,7 @@ def relate(
         AxisError: ``status.not-addressed``: the document was never addressed to the office.
         AxisError: ``status.not-sender``: a recall that does not come from the sender.
         AxisError: ``status.ambiguous``: several different documents match.
-        AxisError: the status contradicts an earlier one; the code says how.
+        AxisError: the status contradicts an earlier one; the error code identifies the conflict.
     """
     if not deliveries:
         raise AxisError("status.unknown-document", document_id=document_id)
@@ -87,8 +90,8 @@ def relate(
     deliveries = [
         d for d in deliveries if d.changed is None or named.get(d.changed) == d.document_id
     ]
-    # The office's own deliveries take precedence over inherited ones, so they come last; after them
-    # those under the very code that the reporter uses, which may be that of a closed office.
+    # Later deliveries take precedence. Inherited ones come first, then the office's own, then
+    # deliveries to the exact code that the reporter uses, which may belong to a closed office.
     received = [
         d for d in deliveries if d.office_id in inherited and d.office_id != reporter_office
     ]
@@ -106,21 +109,24 @@ def _answer(
     document_id: str,
     reporter: str,
     deliveries: Sequence[Addressed],
-    asked: Sequence[Request],
+    requests: Sequence[Request],
     sign: str | None,
 ) -> Meaning:
-    """Return the request that 15 or 16 answers; it must be clear which document is meant."""
-    pending = {request.target_package_id for request in asked if request.outcome is Outcome.PENDING}
-    every = documents(deliveries)
-    groups = [group for group in every if any(d.package_id in pending for d in group)]
+    """Match status 15 or 16 to the change request that it answers.
+
+    The status must identify a single document.
+    """
+    pending = {request.target_package_id for request in requests if request.outcome is Outcome.PENDING}
+    all_groups = documents(deliveries)
+    groups = [group for group in all_groups if any(d.package_id in pending for d in group)]
     if len(groups) > 1:
         groups = narrow(groups, signs=(sign,))
         if len(groups) > 1:
             raise _ambiguous(document_id, groups)
-        meant = {d.package_id for d in groups[0]}
-        asked = [request for request in asked if request.target_package_id in meant]
-    effect, request = answer(asked, comes=status_code, document_id=document_id, reporter=reporter)
-    packages = [frozenset(d.package_id for d in group) for group in every]
+        package_ids = {d.package_id for d in groups[0]}
+        requests = [request for request in requests if request.target_package_id in package_ids]
+    effect, request = answer(requests, comes=status_code, document_id=document_id, reporter=reporter)
+    packages = [frozenset(d.package_id for d in group) for group in all_groups]
     return Meaning(
         package_id=request.target_package_id,
         delivery_id=request.delivery_id,
@@ -151,23 +157,24 @@ def _report(
 ) -> Meaning:
     """Return the effect of a receiver's status on the one document that it refers to.
 
-    Documents that the receiver's system has not fetched count only if it has none. If the status
-    would advance several, it applies to the latest; a refusal (02) is then ambiguous.
+    Documents that the receiver's system has not fetched count only if it has fetched none. If the
+    status would advance several documents, it applies to the latest, but a refusal (02) is then
+    ambiguous.
     """
     groups = narrow(documents(received), signs=(sign,))
     groups = [group for group in groups if any(d.fetched for d in group)] or groups
-    meanings: list[Meaning] = []
+    matches: list[Meaning] = []
     refusal: AxisError | None = None
     for document in reversed(groups):
         try:
-            meanings.append(_follow(status_code, document_id, reporter, document))
+            matches.append(_follow(status_code, document_id, reporter, document))
         except AxisError as error:
             refusal = refusal or error
-    advanced = [meaning for meaning in meanings if meaning.effect is Effect.ADVANCE]
+    advanced = [found for found in matches if found.effect is Effect.ADVANCE]
     if len(advanced) > 1 and status_code == REFUSED:
         raise _ambiguous(document_id, groups)
-    if meanings:
-        return (advanced or meanings)[0]
+    if matches:
+        return (advanced or matches)[0]
     assert refusal is not None  # noqa: S101  each of them was refused
     raise refusal
 
@@ -190,12 +197,12 @@ def _follow(
         except AxisError as error:
             refusal = refusal or error
             continue
-        meaning = Meaning(
+        found = Meaning(
             package_id=delivery.package_id, delivery_id=delivery.delivery_id, effect=effect
         )
         if effect is Effect.ADVANCE:
-            return meaning
-        repeats = repeats or meaning
+            return found
+        repeats = repeats or found
     if repeats is None:
         assert refusal is not None  # noqa: S101  each of them was refused
         raise refusal
@@ -213,10 +220,10 @@ def _ask_back(
     sent = [d for d in deliveries if d.sender_office in senders]
     if not sent:
         raise AxisError("status.not-sender", document_id=document_id, reporter=reporter)
-    asked = reached(sent, addresses=target)
-    if not asked:
+    targets = reached(sent, addresses=target)
+    if not targets:
         raise AxisError("status.not-addressed", document_id=document_id, reporter=reporter)
-    groups = documents([d for d in asked if d.business_type != RECALL]) or [asked[-1:]]
+    groups = documents([d for d in targets if d.business_type != RECALL]) or [targets[-1:]]
     # Documents that nobody has or will receive need no request, unless there is no other.
     left = [group for group in groups if any(d.is_left for d in group)]
     groups = narrow(left or groups[-1:], signs=(sign,))

@@ -1,4 +1,4 @@
-"""Computes one state transition of a delivery and the ledger entry that proves it. Pure."""
+"""Compute a state transition of a delivery and the ledger entry that records it."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ INSTANT: Final = timedelta(microseconds=1)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Moved:
-    """A delivery after a transition."""
+    """The result of a state transition: the updated delivery and its ledger entry."""
 
     delivery: Delivery
     entry: SealedEntry | None  #: None for an offer or a repeated transition
@@ -48,13 +48,13 @@ class Moved:
 def in_turn(
     deliveries: Iterable[Delivery], now: datetime, *, first: int = 0
 ) -> list[tuple[Delivery, datetime]]:
-    """Return deliveries that go on together, each with a time of its own, the oldest first.
+    """Return the deliveries, oldest first, each with a distinct timestamp.
 
     Mailboxes sort by time, and receivers must get a document before its update. ``first`` is the
-    number of those that went on before them at ``now``.
+    number of deliveries that were already given a timestamp based on ``now``.
     """
     oldest = sorted(deliveries, key=lambda delivery: (delivery.routed_at, delivery.id))
-    return [(delivery, now + INSTANT * place) for place, delivery in enumerate(oldest, first)]
+    return [(delivery, now + INSTANT * index) for index, delivery in enumerate(oldest, first)]
 
 
 def move(
@@ -70,32 +70,32 @@ def move(
     who: str | None = None,
     why: str | None = None,
 ) -> Moved:
-    """Return a delivery after a transition, with the ledger entry for it.
+    """Apply an event to a delivery, and return the updated delivery and its ledger entry.
 
     Args:
-        delivery: as it is, locked by the caller.
-        event: what happens.
-        sealer: for the entry.
+        delivery: its current state, locked by the caller.
+        event: the event to apply.
+        sealer: seals the ledger entry.
         now: the time of the step; if the clock was set back, that of the previous step is used.
         reason: code of the cause (:data:`axis.delivery.causes.CAUSES`).
         body: SHA-256 of the bytes, if they were handed over.
         system: the system that acted.
         served: the code of the office that receives it instead of the addressed one.
-        who: the person who ordered it, if any.
-        why: that person's reason.
+        who: the user who requested the transition, if any.
+        why: that user's reason.
 
     Raises:
         DeliveryOverError, TransitionRefusedError: the state does not allow this, or a system
             confirms a delivery that it never fetched.
     """
-    after = advance(delivery.state, event)
+    new_state = advance(delivery.state, event)
     if event is Event.CONFIRM and delivery.fetched_at is None:
         raise refusal_of(delivery.state, event)
     # If the clock was set back, the step still does not come before the previous one.
     now = max(now, delivery.fetched_at or delivery.routed_at)
     enters_quarantine = reason == QUARANTINED and delivery.held_reason != QUARANTINED
-    if _needs_no_entry(delivery, event, after) and not enters_quarantine:
-        return Moved(delivery=replace(delivery, state=after), entry=None)
+    if _needs_no_entry(delivery, event, new_state) and not enters_quarantine:
+        return Moved(delivery=replace(delivery, state=new_state), entry=None)
     entry = sealer.seal(
         Entry(
             event=EVIDENCE[event],
@@ -113,36 +113,36 @@ def move(
             why=why,
         )
     )
-    changed: dict[str, Any] = {
-        "state": after,
-        "held_reason": None if after in {*OPEN, State.CONFIRMED} else reason,
+    changes: dict[str, Any] = {
+        "state": new_state,
+        "held_reason": None if new_state in {*OPEN, State.CONFIRMED} else reason,
         "last_entry": entry.entry_id,
     }
     if event is Event.RELEASE:
-        changed |= {"tries": 0, "offered_at": None}
+        changes |= {"tries": 0, "offered_at": None}
         if delivery.state in {State.HELD, State.PARKED}:
-            changed["routed_at"] = now  # sorting, deadlines and time to live start anew
+            changes["routed_at"] = now  # restart sorting, deadlines and time to live
     elif event is Event.FETCH:
-        # A system that fetches knows of the delivery, even if no notice was recorded: from now on
-        # it is notified again as one that has not confirmed.
-        changed |= {"fetched_at": now, "offered_at": delivery.offered_at or now}
+        # A fetch proves that the system knows of the delivery, even if no notice was recorded. From
+        # now on, the system is notified again until it confirms.
+        changes |= {"fetched_at": now, "offered_at": delivery.offered_at or now}
     elif event is Event.CONFIRM:
-        changed |= {"confirmed_at": now, "ended_at": None}
+        changes |= {"confirmed_at": now, "ended_at": None}
     elif event is Event.SEND_AGAIN:
-        changed |= {"routed_at": now, "tries": 0, "status_code": None}
-        changed |= dict.fromkeys(("offered_at", "confirmed_at", "ended_at"))
+        changes |= {"routed_at": now, "tries": 0, "status_code": None}
+        changes |= dict.fromkeys(("offered_at", "confirmed_at", "ended_at"))
         if delivery.state in _RETURNED or delivery.status_code == REFUSED:
-            changed["fetched_at"] = None  # the office has it only after its system fetches it again
-    if after in OVER:
-        changed["ended_at"] = now
-    moved = replace(delivery, **changed)
-    return Moved(delivery=moved, entry=entry)
+            changes["fetched_at"] = None  # the office has it only after its system fetches it again
+    if new_state in OVER:
+        changes["ended_at"] = now
+    updated = replace(delivery, **changes)
+    return Moved(delivery=updated, entry=entry)
 
 
-def _needs_no_entry(delivery: Delivery, event: Event, after: State) -> bool:
+def _needs_no_entry(delivery: Delivery, event: Event, new_state: State) -> bool:
     if event is Event.FETCH:
         is_fetched = delivery.fetched_at is not None and delivery.fetched_at >= delivery.routed_at
         return is_fetched or delivery.state is State.CONFIRMED
     if event is Event.RELEASE:
         return delivery.state is State.FETCHED
-    return event is Event.OFFER or after is delivery.state
+    return event is Event.OFFER or new_state is delivery.state

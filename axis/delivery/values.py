@@ -1,4 +1,4 @@
-"""The values that all layers share: a package, and its delivery to one office."""
+"""Define the package and delivery values that all layers share."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ from axis.errors import Refusal
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Package:
-    """A package that was judged. The header's fields are None if it could not be read."""
+    """A package that was validated and either accepted or refused.
+
+    The header fields are None if the package could not be parsed.
+    """
 
     id: UUID
     system_id: str
@@ -30,7 +33,7 @@ class Package:
     subject: str | None = None
     sender: str | None = None  #: OrganId as written
     sender_office: str | None = None
-    about_package_id: UUID | None = None  #: of a status: the document package that it is about
+    about_package_id: UUID | None = None  #: for a status, the document package that it is about
     about_delivery_id: UUID | None = None
     business_type: int | None = None
     status_code: str | None = None
@@ -39,13 +42,13 @@ class Package:
     certificate: bytes | None = None
     weak: str | None = None
     document_type: str | None = None  #: TypeName, such as ``Công văn``
-    #: the latest package before it that this sender gave the same DocumentId
+    #: the latest earlier package from this sender with the same DocumentId
     earlier_package_id: UUID | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Delivery:
-    """One package for one addressed office."""
+    """The delivery of one package to one addressed office."""
 
     id: UUID
     package_id: UUID
@@ -57,7 +60,7 @@ class Delivery:
     state: State
     held_reason: str | None
     routed_at: datetime
-    last_entry: UUID  #: the ledger entry that the next one about this delivery follows
+    last_entry: UUID  #: the latest ledger entry about this delivery; the next one links to it
     offered_at: datetime | None = None
     fetched_at: datetime | None = None
     confirmed_at: datetime | None = None
@@ -69,7 +72,7 @@ class Delivery:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ListedDelivery:
-    """A delivery with the package data that a mailbox lists."""
+    """A delivery together with the package metadata that is shown in a mailbox."""
 
     delivery: Delivery
     digest: bytes
@@ -80,8 +83,8 @@ class ListedDelivery:
     subject: str | None
     status_code: str | None
     document_id: str | None
-    earlier_package_id: UUID | None  #: the sender gave an earlier package the same DocumentId
-    business_type: int | None  #: what a document package does; see ``BusinessType``
+    earlier_package_id: UUID | None  #: an earlier package of the sender with the same DocumentId
+    business_type: int | None  #: the action of a document package; see ``BusinessType``
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -91,4 +94,4 @@ class DeliveryWithBody:
     delivery: Delivery
     digest: bytes
     size_bytes: int
-    purged: bool  #: the bytes were deleted after the retention time
+    purged: bool  #: the body was deleted at the end of its retention period

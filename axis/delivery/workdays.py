@@ -1,4 +1,4 @@
-"""Working days of Vietnam's offices, and when a document is late. Pure.
+"""Compute the working days of Vietnamese offices and the deadlines of documents.
 
 Holidays, lunar ones included, and days off that are made up for on a Saturday come from the library
 ``holidays`` (Labour Code 45/2019/QH14, article 112; yearly notices of the Government). Offices work
@@ -37,44 +37,44 @@ def _is_known_as_working(day: date) -> bool:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Workdays:
-    """The days on which offices work; an operator's own days override the library's."""
+    """The calendar of working days, with the operator's overrides of public holidays."""
 
     off: frozenset[date] = field(default_factory=frozenset)  #: additional days off
-    on: frozenset[date] = field(default_factory=frozenset)  #: working days in spite of the calendar
+    on: frozenset[date] = field(default_factory=frozenset)  #: additional working days
 
     @classmethod
     def of(cls, settings: WorkdaySettings) -> Workdays:
-        """Return the working days of an installation."""
+        """Create the working day calendar from an installation's settings."""
         return cls(off=frozenset(settings.off), on=frozenset(settings.worked))
 
     def is_working(self, day: date) -> bool:
-        """Return whether offices work on a day."""
+        """Return whether a date is a working day."""
         if day in self.on or day in self.off:
             return day in self.on
         return _is_known_as_working(day)
 
     def next_after(self, day: date) -> date:
-        """Return the first working day after a day."""
+        """Return the first working day after a date."""
         after = day + timedelta(days=1)
         while not self.is_working(after):
             after += timedelta(days=1)
         return after
 
     def later(self, at: datetime, days: int) -> datetime:
-        """Return the same time of day, so many working days later."""
-        there = at.astimezone(VIETNAM)
-        day = there.date()
+        """Add a number of working days to a timestamp, keeping the time of day."""
+        local = at.astimezone(VIETNAM)
+        day = local.date()
         for _ in range(days):
             day = self.next_after(day)
-        return datetime.combine(day, there.time(), VIETNAM)
+        return datetime.combine(day, local.time(), VIETNAM)
 
     def next_morning(self, day: date) -> datetime:
-        """Return noon of the next working day: the deadline to send what was signed on ``day``."""
+        """Return noon of the next working day, the deadline for documents signed on ``day``."""
         return datetime.combine(self.next_after(day), NOON, VIETNAM)
 
 
 def due_at(lane: Lane, routed_at: datetime, *, express: timedelta, days: Workdays) -> datetime:
-    """Return when a delivery that is not confirmed becomes late.
+    """Return the deadline by which a delivery must be confirmed.
 
     Urgent documents are due ``express`` after routing, on any day; others by noon of the next
     working day (QĐ 28/2018/QĐ-TTg).

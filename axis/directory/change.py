@@ -1,4 +1,4 @@
-"""Sets of facts: all facts of a snapshot, or those that a change adds and retires."""
+"""Collections of directory facts that describe a whole snapshot or a single change."""
 
 from __future__ import annotations
 
@@ -22,7 +22,10 @@ from axis.directory.values import (
 
 
 class Facts(Struct, frozen=True, kw_only=True):
-    """The facts that a snapshot is built from; each field may be a generator that is read once."""
+    """The facts that a directory snapshot is built from.
+
+    Each field may be a generator that is read once.
+    """
 
     offices: Iterable[OfficeFact] = ()
     standings: Iterable[StandingFact] = ()
@@ -34,13 +37,13 @@ class Facts(Struct, frozen=True, kw_only=True):
     actings: Iterable[ActingFact] = ()
     successions: Iterable[SuccessionFact] = ()
     rules: Iterable[RuleFact] = ()
-    #: every instant at which a fact begins or ends, complete once the facts were read; None:
-    #: unknown
+    #: every time at which a fact begins or ends, or None if unknown; complete only after the facts
+    #: were read
     instants: Iterable[object] | None = None
 
 
 class Change(Struct, frozen=True, kw_only=True):
-    """A change of the directory: facts that it adds and facts that it retires; none is edited."""
+    """A change to the directory, consisting of added facts and retired facts."""
 
     added: tuple[Recorded, ...] = ()
     retired: tuple[Recorded, ...] = ()
@@ -50,12 +53,12 @@ class Change(Struct, frozen=True, kw_only=True):
 
 
 def instants_of(facts: Iterable[Recorded]) -> set[int]:
-    """Return the instants (microseconds) at which facts begin or end."""
-    instants: set[int] = set()
+    """Return the timestamps (microseconds) at which directory facts begin or end."""
+    times: set[int] = set()
     for fact in facts:
         if isinstance(fact, SuccessionFact):
-            instants.add(fact.effective)
+            times.add(fact.effective)
         elif not isinstance(fact, (OfficeFact, SystemFact)):
-            instants.add(fact.start)
-            instants.add(fact.end)
-    return instants
+            times.add(fact.start)
+            times.add(fact.end)
+    return times

@@ -1,4 +1,4 @@
-"""Settle the codes that the lines of a list mean before they are compared with the directory."""
+"""Normalise the office codes in an imported list before comparing it with the directory."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from axis.formats.spelling import comparable
 def settle_codes(
     rows: Sequence[OfficeRow], directory: Directory
 ) -> tuple[list[OfficeRow], list[Refusal]]:
-    """Return the rows with the codes that are meant, and a remark for each that lacked zeros.
+    """Return the rows with normalised codes, and a warning for each restored leading zero.
 
-    A code of digits whose scheme is not named belongs to the level of its office: ``6172`` of a
+    A numeric code without a named scheme is padded for the level of its office. ``6172`` of a
     commune is ``06172``, unless the directory has such an office under the short code.
     """
     settled, remarks = [], []
@@ -45,27 +45,27 @@ def settle_codes(
 def settle_parents(
     rows: Sequence[OfficeRow], directory: Directory, now: datetime
 ) -> list[OfficeRow]:
-    """Return the rows with the codes of the offices above, which a list may call by their names."""
+    """Resolve each row's parent office, which may be given by name, to its code."""
     settled = list(rows)
     codes = {row.code for row in rows}
     names: dict[str, set[str]] = {}
     for index, row in enumerate(rows):
-        above = row.parent_code
-        if not above or above in codes or directory.holders(above):
+        parent = row.parent_code
+        if not parent or parent in codes or directory.holders(parent):
             continue
-        meant = next((code for code in readings_of(above) if code in codes), "")
-        if not meant and " " in above:
+        resolved = next((code for code in readings_of(parent) if code in codes), "")
+        if not resolved and " " in parent:
             for code, name in () if names else _names(rows, directory, micros(now)):
                 names.setdefault(comparable(name), set()).add(code)
-            named = names.get(comparable(above), set())
-            meant = next(iter(named)) if len(named) == 1 else ""
-        if meant:
-            settled[index] = replace(row, parent_code=meant)
+            named = names.get(comparable(parent), set())
+            resolved = next(iter(named)) if len(named) == 1 else ""
+        if resolved:
+            settled[index] = replace(row, parent_code=resolved)
     return settled
 
 
 def _names(rows: Sequence[OfficeRow], directory: Directory, t: int) -> Iterator[tuple[str, str]]:
-    """Yield code and name of every office of the list and of the directory."""
+    """Yield the code and name of every imported office and every open directory office."""
     yield from ((row.code, row.name) for row in rows)
     for record in directory.records():
         standing = standing_at(record, t)
@@ -74,28 +74,28 @@ def _names(rows: Sequence[OfficeRow], directory: Directory, t: int) -> Iterator[
 
 
 def fold_forms(rows: Sequence[OfficeRow]) -> tuple[list[OfficeRow], list[Refusal]]:
-    """Return each office once that the file has under both forms of its code, and a remark."""
+    """Merge rows that list one office under both forms of its code, with a warning each."""
     kept: list[OfficeRow] = []
     places: dict[str, int] = {}
-    meant: dict[str, str] = {}
+    merged_codes: dict[str, str] = {}
     remarks = []
     for row in rows:
         at = places.get(other_form(row.code))
-        twin = None if at is None else kept[at]
-        if at is None or twin is None or twin.end <= row.start or row.end <= twin.start:
+        duplicate = None if at is None else kept[at]
+        if at is None or duplicate is None or duplicate.end <= row.start or row.end <= duplicate.start:
             places[row.code] = len(kept)
             kept.append(row)
             continue
-        codes = dict.fromkeys((*twin.other_codes, (row.scheme, row.code), *row.other_codes))
-        codes.pop((twin.scheme, twin.code), None)
-        kept[at] = replace(twin, other_codes=tuple(codes))
-        meant[row.code] = twin.code
+        codes = dict.fromkeys((*duplicate.other_codes, (row.scheme, row.code), *row.other_codes))
+        codes.pop((duplicate.scheme, duplicate.code), None)
+        kept[at] = replace(duplicate, other_codes=tuple(codes))
+        merged_codes[row.code] = duplicate.code
         place = row.line.place("code")
-        remark = AxisError("directory.one-office", place=place, code=row.code, same=twin.code)
+        remark = AxisError("directory.one-office", place=place, code=row.code, same=duplicate.code)
         remarks.append(remark.refusal)
     for index, row in enumerate(kept):
-        if row.parent_code in meant:
-            kept[index] = replace(row, parent_code=meant[row.parent_code])
+        if row.parent_code in merged_codes:
+            kept[index] = replace(row, parent_code=merged_codes[row.parent_code])
     return kept, remarks
 
 

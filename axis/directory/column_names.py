@@ -1,4 +1,4 @@
-"""What people call the columns and values of lists of offices and plans, in Vietnamese too."""
+"""English and Vietnamese synonyms for the columns and values of imported tables."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from axis.formats.spelling import fold
 
 E = TypeVar("E", bound=StrEnum)
 
-#: Columns of a list of offices. Marks and letter case do not count; ``;`` separates the names.
+#: Columns of a list of offices. Diacritics and case are ignored; ``;`` separates the names.
 OFFICE_COLUMNS: Final[Mapping[str, str]] = {
     "code": "mã; mã số; mã cơ quan; mã đơn vị; mã định danh; mã định danh cơ quan;"
     "mã định danh đơn vị; mã định danh điện tử; mã cơ quan, đơn vị; mã đơn vị hành chính; mã đvhc;"
@@ -56,7 +56,7 @@ PLAN_COLUMNS: Final[Mapping[str, str]] = {
     "system": "hệ thống",
 }
 
-#: A list, because equal values of two enumerations would be one key of a mapping.
+#: Pairs instead of a mapping, in which equal values of two enumerations would share one key.
 _VALUES: Final[tuple[tuple[StrEnum, str], ...]] = (
     (Level.CENTRAL, "trung ương; cấp trung ương; tw; cấp tw"),
     (Level.PROVINCIAL, "tỉnh; cấp tỉnh; tỉnh, thành phố; cấp tỉnh, thành phố"),
@@ -87,7 +87,7 @@ _VALUES: Final[tuple[tuple[StrEnum, str], ...]] = (
 _BY_WORD: Final = {
     (type(value), fold(word)): value for value, words in _VALUES for word in words.split(";")
 }
-#: What the refusal of another word offers; values of two enumerations may be equal, words too.
+#: The word that error messages suggest for each value. Enumerations may share values and words.
 _FIRST_WORD: Final = {str(value): words.split(";")[0] for value, words in _VALUES}
 _BY_WORD.update(
     {
@@ -100,18 +100,18 @@ _BY_WORD.update(
 
 
 def meant(kind: type[E], word: str) -> E | None:
-    """Return the value that a person means by ``commune``, ``Commune``, ``Cấp xã`` or ``xa``."""
+    """Return the enum member for a word such as ``Commune`` or ``Cấp xã``, or None."""
     known = _BY_WORD.get((kind, word)) or _BY_WORD.get((kind, fold(word)))
     return known if isinstance(known, kind) else None
 
 
 def expected(kind: type[E]) -> str:
-    """Return all values with their words, for a refusal."""
+    """Return the allowed values of an enum with their Vietnamese names, for an error."""
     return ", ".join(f"{value} ({_FIRST_WORD[value]})" for value in kind)
 
 
 def choose(line: Line, column: str, kind: type[E], got: str, problems: Problems) -> E | None:
-    """Return the value that a cell means; None: it is none, and a problem was added."""
+    """Parse a table cell as an enum member, or record a problem and return None."""
     known = meant(kind, got)
     if known is None:
         facts = {"got": got, "expected": expected(kind)}

@@ -1,4 +1,4 @@
-"""List what changed in the directory between two instants."""
+"""List the changes in the directory between two points in time."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Difference:
 
 
 def differences(directory: Directory, old: datetime, new: datetime) -> Iterator[Difference]:
-    """Yield what changed from ``old`` to ``new``, in the order of the directory."""
+    """Yield the changes to offices between two points in time, in directory order."""
     t, u = micros(old), micros(new)
     for record in directory.records():
         if _touched(record, min(t, u), max(t, u)):
@@ -33,24 +33,24 @@ def differences(directory: Directory, old: datetime, new: datetime) -> Iterator[
 
 
 def successors_of(directory: Directory, record: Record, at: datetime) -> dict[str, list[str]]:
-    """Return the active offices at the end of all succession chains, each with the chain to it."""
+    """Return an office's final active successors, each with the chain that leads to it."""
     t = micros(at)
-    ways: dict[str, list[str]] = {}
-    waiting: list[tuple[Record, list[str]]] = [(record, [])]
+    chains: dict[str, list[str]] = {}
+    queue: list[tuple[Record, list[str]]] = [(record, [])]
     seen = {record.office_id}
-    while waiting:
-        here, way = waiting.pop(0)
-        standing = standing_at(here, t)
-        if way and standing is not None and standing.state in _WORKS:
-            ways[here.office_id] = way
+    while queue:
+        current, chain = queue.pop(0)
+        status = standing_at(current, t)
+        if chain and status is not None and status.state in _WORKS:
+            chains[current.office_id] = chain
             continue
-        for fact in here.successions:
+        for fact in current.successions:
             successor = directory.record(fact.successor_id or "")
             if successor is None or fact.effective > t or successor.office_id in seen:
                 continue
             seen.add(successor.office_id)
-            waiting.append((successor, [*way, code_at(successor, t)]))
-    return ways
+            queue.append((successor, [*chain, code_at(successor, t)]))
+    return chains
 
 
 def _touched(record: Record, t: int, u: int) -> bool:
@@ -87,15 +87,15 @@ def _changes_of(directory: Directory, record: Record, t: int, u: int) -> Iterato
     before_codes = {f.code for f in record.codes if f.start <= t < f.end}
     after_codes = {f.code for f in record.codes if f.start <= u < f.end}
     if before_codes != after_codes:
-        gone = " ".join(sorted(before_codes - after_codes))
-        come = " ".join(sorted(after_codes - before_codes))
-        yield _difference(record, "code", code, gone or None, come or None)
+        removed = " ".join(sorted(before_codes - after_codes))
+        added = " ".join(sorted(after_codes - before_codes))
+        yield _difference(record, "code", code, removed or None, added or None)
 
 
 def _view(record: Record, t: int) -> Office | None:
-    standing = standing_at(record, t)
-    works = standing is not None and standing.state in _WORKS
-    return office_at(record, t) if works else None
+    status = standing_at(record, t)
+    is_operating = status is not None and status.state in _WORKS
+    return office_at(record, t) if is_operating else None
 
 
 def _successor_codes(directory: Directory, record: Record, u: int) -> str | None:

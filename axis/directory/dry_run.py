@@ -18,16 +18,16 @@ from axis.directory.values import Held, Served, State, micros, moment
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LostCode:
-    """A code that its office loses."""
+    """A code that an office loses in a reorganisation."""
 
     code: str
     name: str
-    served_by: str | None  #: the code that receives its documents afterwards; None: they are held
+    served_by: str | None  #: the code that receives its documents afterwards; None if they are held
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rehoming:
-    """An office that changes to another system, or to none."""
+    """An office that moves to another system, or loses its system, in a reorganisation."""
 
     code: str
     name: str
@@ -37,7 +37,10 @@ class Rehoming:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Undelivered:
-    """An undelivered document; the caller reads these from the deliveries in the database."""
+    """An undelivered document that a reorganisation may affect.
+
+    The caller reads these from the deliveries in the database.
+    """
 
     delivery_id: str
     address: str  #: the address as written by the sender
@@ -46,7 +49,7 @@ class Undelivered:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Redirection:
-    """What happens to an undelivered document."""
+    """The effect of a reorganisation on an undelivered document."""
 
     delivery_id: str
     address: str
@@ -56,7 +59,10 @@ class Redirection:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CertificateHeld:
-    """A certificate and its office; the caller reads these from the certificate registry."""
+    """A certificate and the office that it is bound to.
+
+    The caller reads these from the certificate registry.
+    """
 
     certificate: str
     office_id: str
@@ -64,7 +70,7 @@ class CertificateHeld:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExpiringName:
-    """A certificate of an office that closes; from ``until`` on it may no longer sign."""
+    """A certificate that may no longer sign after ``until``, because its office closes."""
 
     certificate: str
     code: str
@@ -74,7 +80,7 @@ class ExpiringName:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rehearsal:
-    """The effects of a plan."""
+    """The previewed effects of a reorganisation plan."""
 
     lost_codes: tuple[LostCode, ...]
     rehomed: tuple[Rehoming, ...]
@@ -92,7 +98,7 @@ def rehearse(
     undelivered: Iterable[Undelivered] = (),
     certificates: Iterable[CertificateHeld] = (),
 ) -> Rehearsal:
-    """Compare the directory with a plan (``after``) and without (``before``) at ``on``."""
+    """Compare the directory before and after a reorganisation plan, at the time ``on``."""
     t = micros(on)
     touched = [
         (old, new) for new in after.records() if (old := before.record(new.office_id)) != new
@@ -127,13 +133,13 @@ def _rehomed(
 ) -> Iterator[Rehoming]:
     t = micros(on)
     for old, new in touched:
-        standing = standing_at(new, t)
-        works = standing is not None and standing.state != State.CLOSED
+        status = standing_at(new, t)
+        is_operating = status is not None and status.state != State.CLOSED
         was = before.system_of(new.office_id, on) if old else None
-        now = after.system_of(new.office_id, on) if works else None
+        now = after.system_of(new.office_id, on) if is_operating else None
         if (was and was.system_id) != (now and now.system_id):
             yield Rehoming(
-                code=code_at(new, t) if works else code_at(new, t - 1),
+                code=code_at(new, t) if is_operating else code_at(new, t - 1),
                 name=name_at(new, t),
                 before=was.system_id if was else None,
                 after=now.system_id if now else None,
@@ -179,15 +185,15 @@ def _expiring(
 ) -> Iterator[ExpiringName]:
     for held in certificates:
         record = after.record(held.office_id)
-        standing = standing_at(record, t) if record else None
-        if record is None or standing is None or standing.state != State.CLOSED:
+        status = standing_at(record, t) if record else None
+        if record is None or status is None or status.state != State.CLOSED:
             continue
-        ended = moment(standing.start)
+        ended = moment(status.start)
         if ended is None:
             continue
         yield ExpiringName(
             certificate=held.certificate,
-            code=code_at(record, standing.start - 1),
-            name=name_at(record, standing.start - 1),
+            code=code_at(record, status.start - 1),
+            name=name_at(record, status.start - 1),
             until=ended + grace,
         )

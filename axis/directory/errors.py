@@ -1,4 +1,4 @@
-"""Errors of the directory: unknown addresses, and changes that contradict its facts."""
+"""Errors for unknown addresses and for changes that contradict the directory."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from axis.formats.problems import TableRefusedError
 
 
 class RecipientUnknownError(AxisError):
-    """No office has or ever had this code."""
+    """No office has or ever had the addressed code."""
 
     code = "recipient.unknown"
 
 
 class RecipientNotYetError(RecipientUnknownError):
-    """The code is assigned, but only from a later day."""
+    """The addressed code is assigned to an office, but is not valid until a later date."""
 
     code = "recipient.not-yet"
 
@@ -25,12 +25,15 @@ class OfficeUnknownError(AxisError):
 
 
 class DirectoryRefusedError(TableRefusedError):
-    """A change contradicts the directory; ``problems`` lists why and nothing was changed."""
+    """A change was rejected because it contradicts the directory.
+
+    ``problems`` lists the reasons. Nothing was changed.
+    """
 
     code = "directory.refused"
 
 
 class GroupUnknownError(AxisError):
-    """There is no such group at that time."""
+    """The group of offices does not exist at the given time."""
 
     code = "group.unknown"

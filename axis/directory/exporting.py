@@ -1,4 +1,4 @@
-"""Export offices as a list that the import reads: CSV, or an Excel workbook."""
+"""Export offices as a CSV file or Excel workbook that can be imported again."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ from axis.formats.writing import BYTE_ORDER_MARK, new_workbook, write_csv, write
 
 
 def export_offices(directory: Directory, at: datetime, *, as_workbook: bool = False) -> bytes:
-    """Return the offices that are active at ``at``, one per line, as Excel opens them."""
+    """Export the offices that exist at ``at`` as an Excel-compatible CSV file or workbook.
+
+    Closed and planned offices are omitted.
+    """
     columns = [*REQUIRED, *OPTIONAL]
     rows = ([row[name] for name in columns] for row in _rows(directory, at))
     if as_workbook:

@@ -1,7 +1,8 @@
-"""Which offices may sign under a code: its holder, and its previous holder for a grace period.
+"""Determine which offices may sign under a code, including during a grace period.
 
-A merged office keeps its certificate and its system for some weeks, to send unfinished documents
-under its old name. After the grace period the error names the successor and the closing date.
+The current holder of a code may sign under it, and so may its previous holder for a grace period. A
+merged office keeps its certificate and its system for some weeks, to send unfinished documents
+under its old name. After the grace period, the error names the successor and the closing date.
 """
 
 from __future__ import annotations
@@ -18,21 +19,22 @@ from axis.errors import AxisError
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Signatory:
-    """An office that may sign under a code at an instant."""
+    """An office that may sign under an office code at a given time."""
 
     office_id: str
-    closed_at: datetime | None = None  #: when the office closed; None: it is active
-    #: first instant at which it may no longer sign; None: no end is known
+    closed_at: datetime | None = None  #: when the office closed; None if it is active
+    #: the time from which it may no longer sign; None if no end is known
     until: datetime | None = None
 
 
 def signatories(
     directory: Directory, code: str, at: datetime, grace: timedelta
 ) -> tuple[Signatory, ...]:
-    """Return who may sign under ``code`` at ``at``: the holder, then offices in the grace period.
+    """Return the offices that may sign under ``code`` at the time ``at``.
 
-    The caller admits the package if certificate and system belong to one of them. The result is
-    empty if no office has or ever had the code.
+    The holder of the code comes first, followed by offices in their grace period. The caller admits
+    the package if the certificate and the system belong to one of them. The result is empty if no
+    office has or ever had the code.
 
     Raises:
         AxisError: ``sender.closed``: the last office with this code closed more than ``grace`` ago.
@@ -48,9 +50,9 @@ def signatories(
             or any(s.office_id == fact.office_id for s in signing_offices)
         ):
             continue
-        standing = standing_at(record, t)
-        if standing is not None and standing.state == State.ACTIVE:
-            end = moment(standing.end) if standing.end < FOREVER else None
+        status = standing_at(record, t)
+        if status is not None and status.state == State.ACTIVE:
+            end = moment(status.end) if status.end < FOREVER else None
             signatory = Signatory(office_id=record.office_id, until=end + grace if end else None)
             if fact.start <= t < fact.end:
                 signing_offices.insert(0, signatory)
@@ -60,8 +62,8 @@ def signatories(
                     signing_offices.append(
                         Signatory(office_id=record.office_id, until=changed + grace)
                     )
-        elif standing is not None and standing.state == State.CLOSED:
-            closed = moment(standing.start)
+        elif status is not None and status.state == State.CLOSED:
+            closed = moment(status.start)
             if closed is None:
                 continue
             if at < closed + grace:

@@ -1,9 +1,10 @@
-"""Groups: named lists of addressees with validity periods, defined by a rule or by hand.
+"""Define and expand groups, which are named lists of offices with validity periods.
 
-A rule is a line of conditions that must all hold: ``level=commune below=H44 kind=committee``.
-``below`` matches every office under that one at the given instant. Members added by hand follow,
-offices excluded by hand are removed. The expanded list is recorded with each package, so that the
-group may change afterwards.
+Members are selected by a rule or added manually. A rule is a line of conditions that must all hold:
+``level=commune below=H44 kind=committee``. ``below`` matches every office under the named office at
+the given time. Manually added members come after the rule's matches, and manually excluded offices
+are removed. The expanded list is recorded with each package, so that the group may change
+afterwards.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ _CONDITIONS: Final = ("below", "kind", "level")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Groups:
-    """All groups, and the offices added or excluded by hand."""
+    """All groups of offices, with their manually added or excluded members."""
 
     groups: Sequence[GroupFact]
     members: Sequence[MemberFact]
@@ -43,18 +44,18 @@ NO_GROUPS: Final = Groups(groups=(), members=())
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GroupPlan:
-    """A planned change of a group."""
+    """A planned change to a group of offices."""
 
     change: Change
     group_id: str
 
     def summary(self) -> Mapping[str, object]:
-        """Return the summary that is stored with the change."""
+        """Return the summary that is stored with the directory change."""
         return {"group_id": self.group_id}
 
 
 def parse_rule(rule: str) -> dict[str, str]:
-    """Return the conditions of a rule.
+    """Parse a group's membership rule into its conditions.
 
     Raises:
         AxisError: ``group.bad-rule``: a word is not a condition.
@@ -80,18 +81,18 @@ def expand(directory: Directory, groups: Groups, group_id: str, at: datetime) ->
     """Return the offices that are members of a group at ``at``, in the directory's order.
 
     Raises:
-        GroupUnknownError: the group does not exist at that instant.
-        OfficeUnknownError: the rule names an office that is unknown at that instant.
+        GroupUnknownError: the group does not exist at that time.
+        OfficeUnknownError: the rule names an office that is unknown at that time.
     """
     t = micros(at)
     group = in_force([g for g in groups.groups if g.group_id == group_id], t)
     if group is None:
         raise GroupUnknownError(group_id=group_id, at=at.isoformat())
-    by_hand = [m for m in groups.members if m.group_id == group_id and m.start <= t < m.end]
-    left_out = {member.office_id for member in by_hand if not member.included}
+    manual = [m for m in groups.members if m.group_id == group_id and m.start <= t < m.end]
+    excluded = {member.office_id for member in manual if not member.included}
     chosen = dict.fromkeys(_by_rule(directory, group.rule, at) if group.rule else ())
-    chosen.update(dict.fromkeys(m.office_id for m in by_hand if m.included))
-    offices = (directory.office(key, at) for key in chosen if key not in left_out)
+    chosen.update(dict.fromkeys(m.office_id for m in manual if m.included))
+    offices = (directory.office(key, at) for key in chosen if key not in excluded)
     return [office for office in offices if office and office.state == State.ACTIVE]
 
 
@@ -107,7 +108,7 @@ def plan_group(
     start: int,
     at: datetime,
 ) -> GroupPlan:
-    """Return the change that redefines a group from ``start`` on; the old definition ends then.
+    """Return the directory change that replaces a group's definition from ``start`` on.
 
     Raises:
         AxisError: ``group.bad-rule``: the rule cannot be read.
@@ -129,7 +130,7 @@ def plan_group(
 def _ended(
     groups: Groups, group_id: str, start: int
 ) -> tuple[list[GroupFact | MemberFact], list[GroupFact | MemberFact]]:
-    """Return the facts to retire, and their shortened versions that end at ``start``."""
+    """Return a group's facts to retire, and shortened copies that end at ``start``."""
     retired: list[GroupFact | MemberFact] = []
     added: list[GroupFact | MemberFact] = []
     for group in groups.groups:
@@ -176,7 +177,7 @@ def _below(directory: Directory, office_id: str, at: datetime) -> list[str]:
 
 
 def _office_id(directory: Directory, code: str, at: datetime) -> str:
-    for reading in (code, *readings_of(code)):
-        if office := directory.find(reading, at):
+    for candidate in (code, *readings_of(code)):
+        if office := directory.find(candidate, at):
             return office.office_id
     raise OfficeUnknownError(code=code, at=at.isoformat())

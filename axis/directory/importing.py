@@ -1,4 +1,4 @@
-"""Import offices from a list, all or nothing.
+"""Import offices from a CSV file or workbook in a single all-or-nothing change.
 
 An import only adds offices. A line about a known office must agree with the directory and then
 changes nothing, so importing a file twice is safe.
@@ -40,20 +40,23 @@ from axis.formats.spelling import is_same_name
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ImportPlan:
-    """The planned effect of an import."""
+    """The planned effect of importing a list of offices."""
 
     change: Change
     added: int
     unchanged: int
     warnings: tuple[Refusal, ...] = ()
-    table: Table = field(default_factory=Table)  #: how the list was read
+    table: Table = field(default_factory=Table)  #: the parsed list
 
     def summary(self) -> Mapping[str, int]:
-        """Return the counts that are stored with the change."""
+        """Return the counts that are stored with the directory change."""
         return {"added": self.added, "unchanged": self.unchanged, "warnings": len(self.warnings)}
 
     def offices(self) -> list[tuple[str, str]]:
-        """Return code and name of the active offices that are added; no system acts for them."""
+        """Return the code and name of each added office that is not closed.
+
+        No system acts for these offices yet.
+        """
         codes: dict[str, str] = {}
         names: dict[str, str] = {}
         closed: set[str] = set()
@@ -96,12 +99,12 @@ def plan_import(directory: Directory, data: bytes, now: datetime, *, source: str
     )
 
 
-#: Offices of these levels stand under another one.
+#: Offices of these levels are expected to have a parent office.
 _BELOW: Final = (Level.DISTRICT, Level.COMMUNE)
 
 
 class _Planner:
-    """Plan an import; keeps the directory, the lines by code, and the problems found."""
+    """A planner that compares imported rows with the directory and collects problems."""
 
     def __init__(
         self, directory: Directory, rows: Sequence[OfficeRow], problems: Problems, now: int
@@ -116,7 +119,7 @@ class _Planner:
             self.by_code.setdefault(row.code, []).append(row)
 
     def run(self) -> tuple[list[Fact], int]:
-        """Return the facts of all new offices, and the number of lines without a change."""
+        """Return the facts of all new offices, and the number of unchanged rows."""
         facts: list[Fact] = []
         has_parents = any(row.parent_code for row in self.rows)
         orphans: list[OfficeRow] = []
@@ -141,7 +144,7 @@ class _Planner:
         return facts, unchanged
 
     def _known(self, row: OfficeRow) -> Record | None:
-        """Return the office that has the line's code within the line's validity."""
+        """Return the existing office that has the row's code during the row's validity period."""
         for fact in self.directory.holders(row.code):
             if fact.start < row.end and row.start < fact.end:
                 return self.directory.record(fact.office_id)
@@ -163,19 +166,19 @@ class _Planner:
         return None
 
     def _compare(self, row: OfficeRow, known: Record, parent_id: str | None) -> None:
-        """Refuse a line that differs from the directory at its own date or now."""
+        """Reject a row that differs from the directory both at its start date and now."""
         codes = (row.code, other_form(row.code))
         first = min(fact.start for fact in known.codes if fact.code in codes)
         views = [office_at(known, t) for t in (max(row.start, first), self.now)]
         names = {name_at(known, t) for t in (max(row.start, first), self.now)}
         names |= {fact.name for fact in known.names if fact.variant}
-        said: list[tuple[str, object, Collection[object]]] = [
+        comparisons: list[tuple[str, object, Collection[object]]] = [
             ("name", _same_or(row.name, names), names),
             ("level", row.level, {view.level for view in views}),
             ("kind", row.kind, {view.kind for view in views}),
             ("parent_code", parent_id, {view.parent_id for view in views}),
         ]
-        for column, got, expected in said:
+        for column, got, expected in comparisons:
             if column == "parent_code" and got is None:
                 continue
             if column == "kind" and not row.line.cells.get("kind"):
@@ -204,7 +207,10 @@ class _Planner:
         self._compare_contact(row, known)
 
     def _compare_contact(self, row: OfficeRow, known: Record) -> None:
-        """Say what the directory keeps, although the list has another address or an end."""
+        """Warn if a row's contact data or end date differs from the directory.
+
+        The directory keeps its own values.
+        """
         contact = in_force(known.contacts, self.now)
         for column in ("email", "phone", "address"):
             got, kept = row.line.cells.get(column, ""), getattr(contact, column, "")
@@ -224,7 +230,10 @@ class _Planner:
         return office_at(record, self.now).code if record else str(value or "–")
 
     def _refuse_taken(self, row: OfficeRow) -> None:
-        """Refuse a code that another office has or had: only a succession passes a code on."""
+        """Reject a row whose code belongs or belonged to another office.
+
+        Only a succession can transfer a code.
+        """
         codes = [("code", row.code), *(("other_codes", code) for _, code in row.other_codes)]
         for column, code in codes:
             for fact in self.directory.holders(code):
@@ -244,18 +253,18 @@ class _Planner:
         """Refuse offices whose chain of parents leads back to themselves."""
         done: set[str] = set()
         for row in self.rows:
-            way: dict[str, None] = {}
+            path: dict[str, None] = {}
             code = row.code
-            while code in self.by_code and code not in done and code not in way:
-                way[code] = None
+            while code in self.by_code and code not in done and code not in path:
+                path[code] = None
                 code = self.by_code[code][0].parent_code
-            if code in way:
-                loop = [*list(way)[list(way).index(code) :], code]
+            if code in path:
+                loop = [*list(path)[list(path).index(code) :], code]
                 line = self.by_code[code][0].line
                 self.problems.at(
                     line, "parent_code", "directory.parent-cycle", code=code, way=" → ".join(loop)
                 )
-            done |= set(way)
+            done |= set(path)
 
 
 def _same_or(name: str, names: Collection[str]) -> str:

@@ -12,10 +12,10 @@ from axis.directory.values import Held, State, micros
 
 
 def inherited_codes(directory: Directory, code: str, at: datetime) -> frozenset[str]:
-    """Return the office with this code, and the closed offices whose documents it receives.
+    """Return the ids of a code's office and the closed offices it receives documents for.
 
-    The code of a closed office stands for that office, not for its successor. The result is empty
-    if the code belongs to a group or to no office.
+    The code of a closed office refers to that office, not to its successor. The result is empty if
+    the code belongs to a group or to no office.
     """
     try:
         office_id = directory.resolve(code, at).written_office_id
@@ -27,12 +27,12 @@ def inherited_codes(directory: Directory, code: str, at: datetime) -> frozenset[
 def inherited_offices(directory: Directory, office_id: str, at: datetime) -> frozenset[str]:
     """Return the ids of the closed offices whose documents an office receives, even indirectly.
 
-    The documents of a split office go to the successor in its default rule; if a person decides
-    about each document, no office inherits them.
+    The documents of a split office go to the successor in its default rule. If each document needs
+    a manual decision, no office inherits them.
     """
-    t, inherited, waiting = micros(at), set[str](), [office_id]
-    while waiting:
-        receiver = waiting.pop()
+    t, inherited, queue = micros(at), set[str](), [office_id]
+    while queue:
+        receiver = queue.pop()
         for record in directory.predecessors(receiver):
             old = record.office_id
             if (
@@ -41,12 +41,12 @@ def inherited_offices(directory: Directory, office_id: str, at: datetime) -> fro
                 and _inheriting_office(record, t) == receiver
             ):
                 inherited.add(old)
-                waiting.append(old)
+                queue.append(old)
     return frozenset(inherited)
 
 
 def receiving_office(directory: Directory, code: str, at: datetime) -> str | None:
-    """Return the office that receives the documents of a closed office; None for any other code."""
+    """Return the office that receives a closed office's documents, or None for other codes."""
     try:
         resolution = directory.resolve(code, at)
     except (RecipientUnknownError, RecipientNotYetError):
@@ -57,11 +57,11 @@ def receiving_office(directory: Directory, code: str, at: datetime) -> str | Non
 
 
 def _inheriting_office(record: Record, t: int) -> str | None:
-    standing = standing_at(record, t)
-    if standing is None or standing.state != State.CLOSED:
+    status = standing_at(record, t)
+    if status is None or status.state != State.CLOSED:
         return None
-    onward = {fact.successor_id for fact in successors(record, t)}
-    if len(onward) > 1 or record.rules:
+    successor_ids = {fact.successor_id for fact in successors(record, t)}
+    if len(successor_ids) > 1 or record.rules:
         rule = choose(record.rules, t, subunit=None, document_type=None)
         return rule.successor_id if rule is not None else None
-    return onward.pop() if onward else None
+    return successor_ids.pop() if successor_ids else None

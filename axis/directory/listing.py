@@ -1,12 +1,13 @@
-"""The directory as eOffice systems see it: incremental list, and a signed list for offline use.
+"""Publish the directory to eOffice systems as an incremental list or a signed list.
 
 A system remembers the version of its last response and asks for later changes: offices that are new
 or different, and closed ones (``state`` closed). Entries are ordered by the version that last
 changed them, so the next page continues where the previous one ended. ``since=0`` returns the whole
 list.
 
-For systems that are rarely online there is a sealed list: a signed note (C2SP signed-note) over the
-version, the expiry date and the hash of the entries, followed by the entries as JSON Lines.
+Systems that are rarely online use the signed list. It consists of a signed note (C2SP signed-note)
+over the version, the expiry date and the hash of the entries, followed by the entries as JSON
+Lines.
 """
 
 from __future__ import annotations
@@ -31,17 +32,17 @@ WITHDRAWN: Final = "withdrawn"  #: the office was recorded by mistake and must b
 
 
 class Entry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """An office as systems see it; the names of the fields are API."""
+    """An office in the directory listing for systems; the field names are part of the API."""
 
     office_id: str
-    version: int  #: of the directory, when the office last changed
+    version: int  #: the directory version in which the office last changed
     state: str
     code: str = ""
     name: str = ""
     level: str = ""
     kind: str = ""
-    codes: list[str] = []  #: every code ever valid; letters to any of them are resolved
-    parent: str | None = None  #: code
+    codes: list[str] = []  #: every code that was ever valid; documents to any of them are routed
+    parent: str | None = None  #: the code of the parent office
     system: str | None = None
     email: str = ""
     phone: str = ""
@@ -50,21 +51,24 @@ class Entry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Page:
-    """One page of the incremental list."""
+    """One page of the incremental directory listing."""
 
     entries: Sequence[Entry]
     version: int  #: ``since`` for the next request, once ``next`` is None
-    next: str | None  #: cursor of the next page; None: this is the last page
+    next: str | None  #: cursor of the next page; None on the last page
 
     @property
     def etag(self) -> str:
         """The HTTP entity tag of the page."""
-        said = msgspec.json.encode([self.version, self.next, list(self.entries)])
-        return f'"{hashlib.sha256(said).hexdigest()[:32]}"'
+        encoded = msgspec.json.encode([self.version, self.next, list(self.entries)])
+        return f'"{hashlib.sha256(encoded).hexdigest()[:32]}"'
 
 
 def entry_of(directory: Directory, office_id: str, version: int, at: datetime) -> Entry:
-    """Return an office as systems see it at ``at``; ``withdrawn`` is one recorded by mistake."""
+    """Build the directory listing entry of an office at the time ``at``.
+
+    An office that was recorded by mistake has the state ``withdrawn``.
+    """
     record = directory.record(office_id)
     if record is None:
         return Entry(office_id=office_id, version=version, state=WITHDRAWN)
@@ -98,14 +102,14 @@ def page_of(
     limit: int,
     after: str | None = None,
 ) -> Page:
-    """Return the next entries of the list.
+    """Return the next page of the incremental directory listing.
 
     Args:
         directory: the current snapshot.
         touched: the offices to list, with the version that last changed each.
-        at: the instant at which the entries are valid.
-        limit: most entries on a page.
-        after: ``next`` of the page before.
+        at: the time at which the entries are valid.
+        limit: maximum number of entries on a page.
+        after: the ``next`` cursor of the previous page.
     """
     order = sorted(touched.items(), key=lambda item: (item[1], item[0]))
     if after is not None:
@@ -128,7 +132,7 @@ def seal(
     made_at: datetime,
     valid_until: datetime,
 ) -> bytes:
-    """Return the list as signed bytes for offline use."""
+    """Serialise and sign the directory listing for offline use."""
     body = b"".join(msgspec.json.encode(entry) + b"\n" for entry in entries)
     lines = [
         _TITLE,
@@ -144,7 +148,7 @@ def seal(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Sealed:
-    """A sealed list after verification: the signature is valid and the list has not expired."""
+    """A signed directory listing whose signature and expiry date were verified."""
 
     version: int
     made_at: datetime
@@ -153,7 +157,7 @@ class Sealed:
 
 
 def open_seal(data: bytes, keys: Sequence[VerifierKey], now: datetime) -> Sealed:
-    """Verify a sealed list and return it.
+    """Verify a signed directory listing and return its contents.
 
     Raises:
         AxisError: ``directory.seal-broken``: not a sealed list, not signed by one of ``keys``, or
@@ -164,20 +168,20 @@ def open_seal(data: bytes, keys: Sequence[VerifierKey], now: datetime) -> Sealed
     signatures, _, body = rest.partition(b"\n\n")
     note: Any = parse_note(text + b"\n\n" + signatures + b"\n")
     verify_note(note, keys)
-    words = note.text.splitlines()
-    if len(words) != 5 or words[0] != _TITLE:
+    lines = note.text.splitlines()
+    if len(lines) != 5 or lines[0] != _TITLE:
         raise AxisError("directory.seal-broken", reason="it is no list of the directory")
-    if hashlib.sha256(body).hexdigest() != words[2]:
+    if hashlib.sha256(body).hexdigest() != lines[2]:
         raise AxisError(
             "directory.seal-broken", reason="the entries are not those that were signed"
         )
-    valid_until = datetime.fromisoformat(words[4])
+    valid_until = datetime.fromisoformat(lines[4])
     if now >= valid_until:
-        raise AxisError("directory.seal-expired", valid_until=words[4])
+        raise AxisError("directory.seal-expired", valid_until=lines[4])
     decoder = msgspec.json.Decoder(ready(Entry))
     return Sealed(
-        version=int(words[1]),
-        made_at=datetime.fromisoformat(words[3]),
+        version=int(lines[1]),
+        made_at=datetime.fromisoformat(lines[3]),
         valid_until=valid_until,
         entries=[decoder.decode(line) for line in body.splitlines()],
     )

@@ -1,4 +1,4 @@
-"""Plan everyday changes of an office: suspend or resume it, or change its contact data."""
+"""Plan routine changes to an office: suspend or resume it, or change its contact data."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from axis.formats.problems import Problems
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UpkeepPlan:
-    """A planned change of one office."""
+    """A planned change to the state or the contact data of one office."""
 
     change: Change
     facts: Mapping[str, Any]
 
     def summary(self) -> Mapping[str, Any]:
-        """Return the summary that is stored with the change."""
+        """Return the summary that is stored with the directory change."""
         return self.facts
 
 
@@ -41,18 +41,18 @@ def plan_state(directory: Directory, code: str, state: State, *, start: int) -> 
             this state.
     """
     record = _record(directory, code, start)
-    standing = standing_at(record, start)
-    if standing is None or standing.state == State.CLOSED:
-        end = standing.start if standing else start
+    status = standing_at(record, start)
+    if status is None or status.state == State.CLOSED:
+        end = status.start if status else start
         raise _refusal("directory.already-closed", code=code, end=shown(end))
-    if standing.state == state:
+    if status.state == state:
         raise _refusal("directory.nothing-to-change", kind=state.value, code=code)
-    if standing.end != FOREVER:
+    if status.end != FOREVER:
         office = code_at(record, start)
         raise _refusal(
-            "directory.later-facts", what="state", office=office, start=shown(standing.end)
+            "directory.later-facts", what="state", office=office, start=shown(status.end)
         )
-    return _replaced(record, standing, structs.replace(standing, state=state.value), start)
+    return _replaced(record, status, structs.replace(status, state=state.value), start)
 
 
 def plan_contact(

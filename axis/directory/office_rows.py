@@ -1,7 +1,7 @@
-"""Read the lines of a list of offices, each of which describes an office.
+"""Parse an imported list of offices, in which each row describes one office.
 
 ===============  ==================================================================================
-``code``         what the office is addressed by (required)
+``code``         the code by which the office is addressed (required)
 ``name``         its official name (required)
 ``level``        central, provincial, district or commune (required)
 ``parent_code``  a code of the office above it, in the file or in the directory
@@ -9,12 +9,12 @@
 ``scheme``       qcvn102, qd20, statistics or other; guessed from the code's form when empty
 ``other_codes``  further codes, ``scheme:code``, separated by spaces
 ``state``        active (the default), planned or suspended
-``valid_from``   first day, in Vietnam, or an instant; empty: since ever
-``valid_to``     first day on which the office is closed; empty: it is not
-``email`` ``phone`` ``address``  how its people are reached
+``valid_from``   first day, in Vietnam, or a timestamp; empty for no start date
+``valid_to``     first day on which the office is closed; empty if it stays open
+``email`` ``phone`` ``address``  its contact data
 ===============  ==================================================================================
 
-``axis.directory.column_names`` has what people call these columns and values in Vietnamese.
+``axis.directory.column_names`` lists the Vietnamese names of these columns and values.
 """
 
 from __future__ import annotations
@@ -45,14 +45,14 @@ OPTIONAL: Final = (
     "address",
 )
 
-#: A telephone number that a spreadsheet took for an amount.
+#: A telephone number whose leading zero was removed by a spreadsheet.
 _WITHOUT_ZERO: Final = re.compile(r"[2-9]\d{8,9}")
 _MAX_CODE: Final = 64  # width of the database column; QĐ 20/2020 allows 35
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OfficeRow:
-    """A parsed line of the file."""
+    """A parsed row of an imported list of offices."""
 
     line: Line
     code: str
@@ -73,7 +73,7 @@ def office_key(code: str, start: int) -> str:
 
 
 def read_offices(data: bytes, problems: Problems) -> tuple[list[OfficeRow], Table]:
-    """Return the offices of a list, and how it was read; errors are added to ``problems``."""
+    """Parse a list of offices into rows and the source table; add errors to ``problems``."""
     table = read_table(
         data,
         problems,

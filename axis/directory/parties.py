@@ -1,4 +1,4 @@
-"""Resolve the offices that an act of reorganisation names, and check the act for conflicts."""
+"""Resolve the offices that a reorganisation names, and check it for conflicts."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from axis.formats.problems import Problems
 
 
 class Parties:
-    """Resolves the offices of one act on a draft, and collects new facts and problems."""
+    """A resolver for the offices of one reorganisation that collects new facts and problems."""
 
     def __init__(self, draft: Draft, act: Act, problems: Problems) -> None:
         self.draft = draft
@@ -37,17 +37,17 @@ class Parties:
         words = [act.kind, *act.old, str(act.at), *(s.code for s in act.new), act.legal_basis]
         self.succession_id = hashlib.sha256("|".join(words).encode()).hexdigest()[:20]
 
-    # --- the offices of the act ---
+    # --- the offices of the reorganisation ---
 
     def _old(self, code: str) -> Record | None:
-        """Return the office that has a code just before the act and is active then."""
+        """Return the active office that has a code just before the reorganisation."""
         t = self.act.at
         holders = self.draft.holders(code)
         fact = in_force(holders, t - 1)
         record = self.draft.record(fact.office_id) if fact else None
         if record is not None:
-            standing = standing_at(record, t - 1)
-            if standing is not None and standing.state != State.CLOSED:
+            status = standing_at(record, t - 1)
+            if status is not None and status.state != State.CLOSED:
                 return record
         if not holders:
             self._no("office.unknown", code=code, at=shown(t))
@@ -64,20 +64,20 @@ class Parties:
         if successor.name:
             return self._found(successor, olds)
         t = self.act.at
-        for instant in (t - 1, t):
-            fact = in_force(self.draft.holders(successor.code), instant)
+        for timestamp in (t - 1, t):
+            fact = in_force(self.draft.holders(successor.code), timestamp)
             record = self.draft.record(fact.office_id) if fact else None
             if record is None:
                 continue
-            standing = standing_at(record, t)
-            if standing is not None and standing.state in (State.ACTIVE, State.SUSPENDED):
+            status = standing_at(record, t)
+            if status is not None and status.state in (State.ACTIVE, State.SUSPENDED):
                 self._refuse_cycle(record, olds)
                 return record
         self._no("directory.successor-missing", code=successor.code, at=shown(t))
         return None
 
     def _found(self, successor: Successor, olds: Sequence[Record]) -> Record | None:
-        """Return the office that the act founds; its first predecessor gives the defaults."""
+        """Create a successor office, with defaults taken from its first predecessor."""
         t, act, first = self.act.at, self.act, olds[0]
         for fact in self.draft.holders(successor.code):
             mine = any(fact.office_id == old.office_id for old in olds)
@@ -87,8 +87,8 @@ class Parties:
             if fact.end <= t and not mine and not self._leads_to(fact.office_id, olds):
                 self._taken(successor.code, fact)
                 return None
-        standing = standing_at(first, t - 1)
-        level = act.level or (standing.level if standing else "")
+        status = standing_at(first, t - 1)
+        level = act.level or (status.level if status else "")
         parent = in_force(first.parents, t - 1)
         parent_id = parent.parent_id if parent else None
         if act.parent:
@@ -158,24 +158,28 @@ class Parties:
         """Return whether a chain of successions leads from an office to one of the targets."""
         wanted = {record.office_id for record in targets}
         seen = {office_id}
-        waiting = [office_id]
-        while waiting:
-            record = self.draft.record(waiting.pop())
+        queue = [office_id]
+        while queue:
+            record = self.draft.record(queue.pop())
             for fact in record.successions if record else ():
                 successor = fact.successor_id
                 if successor in wanted:
                     return True
                 if successor and successor not in seen:
                     seen.add(successor)
-                    waiting.append(successor)
+                    queue.append(successor)
         return False
 
-    def _is_free(self, code: str, taker: Record) -> bool:
-        """Refuse a code that another office has, or had without ``taker`` being its successor."""
+    def _is_free(self, code: str, new_holder: Record) -> bool:
+        """Return whether an office may take a code, and record a problem if it may not.
+
+        The code is unavailable if another office has it, or had it and ``new_holder`` is not its
+        successor.
+        """
         for fact in self.draft.holders(code):
-            if fact.office_id == taker.office_id:
+            if fact.office_id == new_holder.office_id:
                 continue
-            if fact.end > self.act.at or not self._leads_to(fact.office_id, [taker]):
+            if fact.end > self.act.at or not self._leads_to(fact.office_id, [new_holder]):
                 self._taken(code, fact)
                 return False
         return True
@@ -194,6 +198,6 @@ class Parties:
 
 
 def shown(t: int) -> str:
-    """Return an instant in microseconds as text for people."""
+    """Format a timestamp in microseconds as ISO 8601 text."""
     at = moment(t)
     return at.isoformat().replace("+00:00", "Z") if at else "–"

@@ -1,4 +1,4 @@
-"""Records: all facts about one office, and look-ups of the fact that is in force at an instant."""
+"""Group the facts about each office into a record, and look up the facts valid at a time."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ Recorded = Fact | GroupFact | MemberFact
 
 
 class Record(Struct, frozen=True, gc=False):
-    """All facts about one office, past, present and future; each tuple is in the order of time."""
+    """All past, present and future facts about one office, in chronological order."""
 
     office_id: str
     kind: str
@@ -62,7 +62,7 @@ class Record(Struct, frozen=True, gc=False):
     rules: tuple[RuleFact, ...] = ()
 
     def instants(self) -> Iterator[int]:
-        """Yield every instant at which a fact about the office begins or ends."""
+        """Yield every timestamp at which a fact about the office begins or ends."""
         for facts in (self.standings, self.codes, self.names, self.parents):
             for fact in cast("tuple[StandingFact, ...]", facts):
                 yield fact.start
@@ -108,7 +108,7 @@ F = TypeVar("F", bound=Struct)
 
 
 def in_force(facts: Iterable[S], t: int) -> S | None:
-    """Return the fact that holds at an instant in microseconds."""
+    """Return the first fact that is valid at a timestamp in microseconds, or None."""
     for fact in facts:
         if fact.start <= t < fact.end:
             return fact
@@ -129,12 +129,12 @@ _ORDER: Final[Mapping[type, Callable[[Any], Any]]] = {
 
 
 def ordered(facts: tuple[F, ...]) -> tuple[F, ...]:
-    """Return facts of one kind in the order of time."""
+    """Sort directory facts of one kind chronologically."""
     return tuple(sorted(facts, key=_ORDER[type(facts[0])])) if len(facts) > 1 else facts
 
 
 def by_key(facts: Iterable[F], key: str) -> dict[str, tuple[F, ...]]:
-    """Group facts by one of their fields, in the order of time."""
+    """Group directory facts by one of their fields, sorting each group chronologically."""
     groups: dict[str, tuple[F, ...]] = {}
     several: set[str] = set()
     get = attrgetter(key)
@@ -151,12 +151,12 @@ def by_key(facts: Iterable[F], key: str) -> dict[str, tuple[F, ...]]:
 
 
 def standing_at(record: Record, t: int) -> StandingFact | None:
-    """Return the standing at an instant; None before the office existed."""
+    """Return an office's level and state at a timestamp, or None before it existed."""
     return in_force(record.standings, t)
 
 
 def name_at(record: Record, t: int) -> str:
-    """Return the official name at an instant, or the nearest one in time if none is valid then."""
+    """Return an office's official name at a timestamp, or else the nearest one in time."""
     official = [fact for fact in record.names if not fact.variant]
     fact = in_force(official, t)
     if fact is None and official:
@@ -166,7 +166,7 @@ def name_at(record: Record, t: int) -> str:
 
 
 def code_at(record: Record, t: int) -> str:
-    """Return the preferred code of the office at an instant, or the last one that it had."""
+    """Return an office's preferred code at a timestamp, or else its last code."""
     if len(record.codes) == 1:
         return record.codes[0].code
     live = [fact for fact in record.codes if fact.start <= t < fact.end]
@@ -185,15 +185,15 @@ def _code_order(fact: CodeFact) -> tuple[int, int]:
 
 
 def office_at(record: Record, t: int) -> Office:
-    """Return the office as it is at an instant; before its first standing its state is planned."""
-    standing = standing_at(record, t) or (record.standings[0] if record.standings else None)
-    state = standing.state if standing and standing.start <= t else State.PLANNED
+    """Return an office as of a timestamp; its state is ``planned`` before it exists."""
+    status = standing_at(record, t) or (record.standings[0] if record.standings else None)
+    state = status.state if status and status.start <= t else State.PLANNED
     parent = in_force(record.parents, t)
     return Office(
         office_id=record.office_id,
         code=code_at(record, t),
         name=name_at(record, t),
-        level=Level(standing.level) if standing else Level.CENTRAL,
+        level=Level(status.level) if status else Level.CENTRAL,
         kind=Kind(record.kind),
         state=State(state),
         parent_id=parent.parent_id if parent else None,
@@ -201,7 +201,7 @@ def office_at(record: Record, t: int) -> Office:
 
 
 def system_of_fact(fact: SystemFact) -> System:
-    """Return the system that a fact describes."""
+    """Convert a :class:`SystemFact` to a :class:`System`."""
     return System(
         system_id=fact.system_id,
         name=fact.name,

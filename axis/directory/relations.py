@@ -1,4 +1,7 @@
-"""Index the children and predecessors of offices: for administration, not needed for routing."""
+"""Index the children and predecessors of offices for administrative queries.
+
+Routing does not need this index.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +10,10 @@ from axis.directory.values import ParentFact, SuccessionFact
 
 
 class RelationIndex:
-    """All children and predecessors that an office ever had; their records give the periods."""
+    """An index of all child offices and predecessors that each office ever had.
+
+    The validity periods are in the records of those offices.
+    """
 
     __slots__ = ("children", "predecessors")
 

@@ -1,22 +1,22 @@
-"""Acts of reorganisation: read a plan file that merges, splits, renames, moves or closes offices.
+"""Parse a reorganisation plan that merges, splits, renames, moves or closes offices.
 
-A plan is a table with one act per line, applied in the order of the file:
+A plan is a table with one reorganisation per line, applied in the order of the file:
 
 ===================  ==============================================================================
 ``kind``             merge, split, rename, recode, move or close
-``from``             the codes before the act, separated by spaces, commas or ``và`` (required)
+``from``             the previous codes, separated by spaces, commas or ``và`` (required)
 ``to``               merge, split: the successors, separated by ``;`` – ``CODE``, or ``CODE=NAME``
-                     to found the office by this act; recode: the new code
-``effective``        ``2025-07-01`` (midnight in Vietnam) or an instant (required)
+                     to create the office in this reorganisation; recode: the new code
+``effective``        ``2025-07-01`` (midnight in Vietnam) or a timestamp (required)
 ``legal_basis``      such as ``NQ 202/2025/QH15`` (required)
 ``name``             rename: the new name
-``parent``           move: a code of the new parent; founding: of the founded office's parent
-``level``            move: the new level; founding: of the founded office
-``default``          split: the code of the successor that takes what no other rule takes
-``hold``             split: the person who decides about each letter
+``parent``           move: a code of the new parent; otherwise: the parent of a created office
+``level``            move: the new level; otherwise: the level of a created office
+``default``          split: the successor that receives documents which match no other rule
+``hold``             split: the person who decides about each document
 ``subunits``         split: ``NAME=CODE`` separated by ``;``
 ``document_types``   split: ``TYPE=CODE`` separated by ``;``
-``system``           the system that acts for the offices founded
+``system``           the system that acts for the created offices
 ===================  ==============================================================================
 """
 
@@ -46,17 +46,17 @@ OPTIONAL: Final = (
     "document_types",
     "system",
 )
-#: Between successors with names: what no name has, or the beginning of ``CODE=``.
+#: Separates successors with names: a semicolon, or the space before the next ``CODE=``.
 _BETWEEN_SUCCESSORS: Final = re.compile(r"\s*;\s*|[\s,]+(?=[^\s,;=]+\s*=)")
 _PAIR: Final = re.compile(r"([^=;]+?)\s*=\s*([^\s,;=]+)(?:[\s,;]+|$)")
 _WITH_SUCCESSOR: Final = (SuccessionKind.MERGE, SuccessionKind.SPLIT, SuccessionKind.RECODE)
-#: Where the new name or parent stands; some write it under ``to``.
+#: The column that holds the new name or parent. Some plans put it in ``to`` instead.
 _SAID_IN: Final = {SuccessionKind.RENAME: "name", SuccessionKind.MOVE: "parent"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Successor:
-    """A successor: an existing office, or, if it has a name, an office that the act founds."""
+    """A successor office in a reorganisation, which is newly created if it has a name."""
 
     code: str
     name: str = ""
@@ -64,10 +64,10 @@ class Successor:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Act:
-    """One act of reorganisation."""
+    """A single merger, split, rename, code change, move or closure of offices."""
 
     kind: SuccessionKind
-    old: tuple[str, ...]  #: codes in force just before the act
+    old: tuple[str, ...]  #: codes that are valid just before the reorganisation
     at: int  #: when it takes effect, microseconds
     legal_basis: str
     new: tuple[Successor, ...] = ()
@@ -83,7 +83,7 @@ class Act:
 
 
 def read_plan(data: bytes, problems: Problems) -> tuple[list[Act], Table]:
-    """Return the acts of a plan, and how it was read; errors are added to ``problems``."""
+    """Parse a plan file into reorganisations and a table; add errors to ``problems``."""
     table = read_table(
         data,
         problems,
@@ -96,22 +96,25 @@ def read_plan(data: bytes, problems: Problems) -> tuple[list[Act], Table]:
 
 
 def parse_successor(word: str) -> Successor:
-    """Read ``CODE`` or ``CODE=NAME``."""
+    """Parse a successor office written as ``CODE`` or ``CODE=NAME``."""
     code, _, name = word.partition("=")
     return Successor(code=code.strip(), name=name.strip())
 
 
 def parse_successors(words: str) -> tuple[Successor, ...]:
-    """Read ``H62.1; H62.9=UBND xã Mới``, also with other signs between them."""
+    """Parse a list of successor offices such as ``H62.1; H62.9=UBND xã Mới``.
+
+    Other separators are accepted too.
+    """
     parts = _BETWEEN_SUCCESSORS.split(words) if "=" in words else split_codes(words)
     return tuple(parse_successor(part) for part in parts if part.strip())
 
 
 def parse_pairs(words: str) -> dict[str, str]:
-    """Read ``NAME=CODE; NAME=CODE``, also with other signs between them.
+    """Parse ``NAME=CODE`` pairs separated by semicolons, commas or spaces.
 
     Raises:
-        ValueError: something is no such pair.
+        ValueError: part of the text is not a ``NAME=CODE`` pair.
     """
     pairs, rest = {}, words.strip(" ,;")
     while rest:

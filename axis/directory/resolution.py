@@ -1,12 +1,12 @@
 """Resolve an address to the receiving office, through reassigned codes and closed offices.
 
-1. The code means the office that has it now, else the one that had it last.
+1. The code refers to the office that has it now, or else to its last holder.
 2. An active office receives the document itself; for a closed one, its successor does.
 3. If there are several successors, the rules of the split office choose one: by old sub-unit, by
    document type, or by default. If no rule applies, the document is held, with the candidates.
 
-The search terminates: each succession leads to an office that is active at the instant, or to a
-later succession.
+The search terminates, because each succession leads to an office that is active at the given time,
+or to a later succession.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ _KINDS: Final[Mapping[str, SuccessionKind]] = {kind.value: kind for kind in Succ
 
 
 def holder_at(holders: Sequence[CodeFact], t: int, scheme: str | None = None) -> CodeFact | None:
-    """Return the holder of a code at an instant, or the last one before it, or None."""
+    """Return the holder of a code at a timestamp, or else its last earlier holder, or None."""
     best: CodeFact | None = None
     for fact in holders:
         if scheme is not None and fact.scheme != scheme:
@@ -63,7 +63,9 @@ def resolve(
     subunit: str | None = None,
     document_type: str | None = None,
 ) -> Served | Held:
-    """Return the office that receives for ``code`` at ``t`` (microseconds), or why it is held.
+    """Resolve an office code to the receiving office, or to a reason to hold documents.
+
+    ``t`` is in microseconds.
 
     Raises:
         RecipientUnknownError: no office has or ever had the code.
@@ -127,9 +129,9 @@ def resolve(
 
 
 def _state(record: Record, t: int) -> str:
-    for standing in record.standings:
-        if standing.start <= t < standing.end:
-            return standing.state
+    for status in record.standings:
+        if status.start <= t < status.end:
+            return status.state
     return _PLANNED
 
 
@@ -139,7 +141,7 @@ def _former(holders: Sequence[CodeFact], held: CodeFact) -> str | None:
 
 
 def successors(record: Record, t: int) -> list[SuccessionFact]:
-    """Return the facts that name another office as successor, in force at ``t``, one per office."""
+    """Return an office's succession facts in effect at ``t``, one per successor office."""
     successions: list[SuccessionFact] = []
     for fact in record.successions:
         successor = fact.successor_id
@@ -153,10 +155,13 @@ def successors(record: Record, t: int) -> list[SuccessionFact]:
 def choose(
     rules: Sequence[RuleFact], t: int, *, subunit: str | None, document_type: str | None
 ) -> RuleFact | None:
-    """Return the rule that decides: sub-unit before document type before hold before default."""
+    """Return the rule that routes a document addressed to a split office.
+
+    The order of precedence is sub-unit, document type, hold and default.
+    """
     live = [rule for rule in rules if rule.start <= t < rule.end]
-    asked = ((RuleKind.SUBUNIT, subunit), (RuleKind.DOCUMENT_TYPE, document_type))
-    for kind, value in asked:
+    criteria = ((RuleKind.SUBUNIT, subunit), (RuleKind.DOCUMENT_TYPE, document_type))
+    for kind, value in criteria:
         for rule in live:
             if rule.kind == kind and value is not None and is_same_name(rule.matches, value):
                 return rule

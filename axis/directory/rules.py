@@ -20,13 +20,13 @@ from axis.formats.problems import Problems
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RulePlan:
-    """A planned change of rules."""
+    """A planned change to the routing rules of a split office."""
 
     change: Change
     office_id: str
 
     def summary(self) -> Mapping[str, object]:
-        """Return the summary that is stored with the change."""
+        """Return the summary that is stored with the directory change."""
         return {"office_id": self.office_id, "rules": len(self.change.added)}
 
 

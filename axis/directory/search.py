@@ -17,7 +17,7 @@ from axis.formats.spelling import fold
 
 
 class NameIndex:
-    """Search index over the words of all names of a snapshot."""
+    """A search index over the words of all office names in a directory snapshot."""
 
     __slots__ = ("_by_word", "_directory", "_words")
 
@@ -34,7 +34,7 @@ class NameIndex:
     def search(
         self, text: str, at: datetime, *, limit: int = 20, closed: bool = False
     ) -> list[Office]:
-        """Return the best matches: an exact code first, then names by length."""
+        """Return the matching offices: exact code matches first, then the shortest names."""
         t = micros(at)
         coded = dict.fromkeys(fact.office_id for fact in self._directory.holders(text.strip()))
         named = self._named(text) - set(coded)

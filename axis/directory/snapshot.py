@@ -1,4 +1,4 @@
-"""The directory at one version, in memory and immutable, as routing and admission use it.
+"""An immutable in-memory snapshot of the directory, used for routing and admission.
 
 A relay loads it once and then follows the versions: :meth:`Directory.advance` builds the next
 snapshot from the changed facts, while other threads go on reading this one.
@@ -47,7 +47,7 @@ from axis.directory.values import (
 
 
 class Directory:
-    """Offices, codes and systems at one version of the directory."""
+    """An immutable snapshot of all offices, codes and systems at one directory version."""
 
     __slots__ = ("_asked", "_below", "_holders", "_instants", "_records", "_systems", "version")
 
@@ -69,7 +69,7 @@ class Directory:
 
     @classmethod
     def build(cls, version: int, facts: Facts) -> Self:
-        """Return the snapshot that consists of these facts."""
+        """Build a directory snapshot from a set of facts."""
         offices = {fact.office_id: fact.kind for fact in facts.offices}
         standings = by_key(facts.standings, "office_id")
         names = by_key(facts.names, "office_id")
@@ -103,13 +103,13 @@ class Directory:
         return cls(version, records, by_key(codes, "code"), systems, instants)
 
     def advance(self, change: Change, version: int) -> Directory:
-        """Return the snapshot after a change; this one is not modified."""
+        """Return a new snapshot with a change applied, leaving this snapshot unmodified."""
         draft = self.draft()
         draft.apply(change)
         return draft.finish(version)
 
     def draft(self) -> Draft:
-        """Return a copy on which changes can be tried."""
+        """Return a mutable copy of the directory on which changes can be tried."""
         return Draft(
             self.version,
             dict(self._records),
@@ -119,26 +119,26 @@ class Directory:
         )
 
     def period(self, at: datetime) -> int:
-        """Return the number of instants up to ``at`` at which any fact changes.
+        """Return the number of timestamps up to ``at`` at which any fact changes.
 
-        Answers for the same version and the same period are equal, so they can be cached.
+        Results for the same version and the same period are equal, so they can be cached.
         """
         t = micros(at)
-        return sum(1 for instant in self._instants if instant <= t)
+        return sum(1 for timestamp in self._instants if timestamp <= t)
 
     # --- addresses ---
 
     def find(self, code: str, at: datetime) -> Office | None:
-        """Return the office that has ``code`` at ``at``, or None."""
+        """Return the office that has a code at the given time, or None."""
         t = micros(at)
         fact = in_force(self._named(code), t)
         return office_at(self._records[fact.office_id], t) if fact else None
 
     def office_with(self, code: str, at: datetime) -> Office:
-        """Return the office that has ``code`` at ``at``.
+        """Return the office that has a code at the given time, or raise an error.
 
         Raises:
-            OfficeUnknownError: no office has it then.
+            OfficeUnknownError: no office has the code at that time.
         """
         office = self.find(code, at)
         if office is None:
@@ -154,7 +154,7 @@ class Directory:
         subunit: str | None = None,
         document_type: str | None = None,
     ) -> Served | Held:
-        """Return the office that receives documents for ``code`` at ``at``, or why they are held.
+        """Resolve an office code to the receiving office, or to a reason to hold documents.
 
         A code in force means its current holder, whoever had it before. ``scheme`` restricts the
         look-up to one list of codes; ``subunit`` and ``document_type`` are used by the rules of
@@ -165,19 +165,19 @@ class Directory:
             RecipientNotYetError: the code takes effect later.
         """
         if document_type is not None and scheme is None and subunit is None:
-            answer = self.resolve(code, at)
-            if not answer.by_rule:
-                return answer  # the common case: no rule depends on the document type
+            result = self.resolve(code, at)
+            if not result.by_rule:
+                return result  # the common case: no rule depends on the document type
         t = micros(at)
         plain = scheme is None and subunit is None and document_type is None
         if plain:
-            start, end, answers = self._asked
+            start, end, cache = self._asked
             if not start <= t < end:
-                answers = self._new_answer_cache(t)
-            known_answer = answers.get(code)
-            if known_answer is not None:
-                return known_answer
-        answer = resolve(
+                cache = self._new_answer_cache(t)
+            cached = cache.get(code)
+            if cached is not None:
+                return cached
+        result = resolve(
             self._records,
             self._named(code),
             code,
@@ -187,11 +187,11 @@ class Directory:
             document_type=document_type,
         )
         if plain:
-            answers[code] = answer
-        return answer
+            cache[code] = result
+        return result
 
     def _named(self, code: str) -> tuple[CodeFact, ...]:
-        """Return the holders of a code, in small letters or in its other form if nobody has it."""
+        """Return the holders of a code, falling back to its normalised or equivalent form."""
         found = self._holders.get(code)
         if found is None:
             plain = "".join(code.split()).strip(",;").upper()
@@ -199,18 +199,18 @@ class Directory:
         return found
 
     def _new_answer_cache(self, t: int) -> dict[str, Served | Held]:
-        """Return a new cache of answers, valid until the next instant at which any fact changes.
+        """Start a cache of resolved addresses that is valid until any fact next changes.
 
-        Between two such instants the answer for a code does not depend on the instant.
+        Between two such changes, the result for a code does not depend on the time.
         """
-        past = [instant for instant in self._instants if instant <= t]
-        future = [instant for instant in self._instants if instant > t]
-        answers: dict[str, Served | Held] = {}
-        self._asked = (max(past, default=ALWAYS), min(future, default=FOREVER), answers)
-        return answers
+        past = [timestamp for timestamp in self._instants if timestamp <= t]
+        future = [timestamp for timestamp in self._instants if timestamp > t]
+        cache: dict[str, Served | Held] = {}
+        self._asked = (max(past, default=ALWAYS), min(future, default=FOREVER), cache)
+        return cache
 
     def office(self, office_id: str, at: datetime) -> Office | None:
-        """Return an office by its key, as it is at ``at``."""
+        """Return the office with the given id as of the time ``at``, or None."""
         record = self._records.get(office_id)
         return office_at(record, micros(at)) if record else None
 
@@ -219,14 +219,14 @@ class Directory:
         return self._records.get(office_id)
 
     def records(self) -> Iterator[Record]:
-        """Yield every office's facts, in the order in which they were recorded."""
+        """Yield the record of every office, in the order in which they were added."""
         return iter(self._records.values())
 
     def holders(self, code: str) -> tuple[CodeFact, ...]:
-        """Return the past, present and future holders of a code, in the order of time.
+        """Return the past, present and future holders of a code, in chronological order.
 
-        A code that nobody has may be written in small letters, in its other form (``H41`` for
-        ``000.00.00.H41``) or, as spreadsheets save numbers, without its leading zeros.
+        If no office has the exact code, it may also be written in lower case, in its equivalent
+        form (``H41`` for ``000.00.00.H41``), or without the leading zeros that spreadsheets remove.
         """
         found = self._holders.get(code)
         if found is None:
@@ -236,7 +236,7 @@ class Directory:
         return found or ()
 
     def children(self, office_id: str, at: datetime) -> Iterator[str]:
-        """Yield the offices directly under an office at ``at``."""
+        """Yield the ids of an office's direct children at the given time."""
         t = micros(at)
         for child_id in self._index().children.get(office_id, {}):
             parent = in_force(self._records[child_id].parents, t)
@@ -250,7 +250,7 @@ class Directory:
                 yield child_id
 
     def predecessors(self, office_id: str) -> Iterator[Record]:
-        """Yield the offices that an office succeeds at any time."""
+        """Yield the records of all predecessors of an office."""
         for old_id in self._index().predecessors.get(office_id, {}):
             record = self._records[old_id]
             if any(fact.successor_id == office_id for fact in record.successions):
@@ -281,18 +281,18 @@ class Directory:
         return self._systems
 
     def is_peer(self, system_id: str | None) -> bool:
-        """Return whether a system stands for another axis."""
+        """Return whether a system represents another axis installation."""
         system = self._systems.get(system_id or "")
         return system is not None and system.receives_by == ReceivesBy.PEER
 
     def system_of(self, office_id: str, at: datetime) -> System | None:
-        """Return the system that acts for an office at ``at``; None: it has no system."""
+        """Return the system that acts for an office at ``at``, or None if it has no system."""
         record = self._records.get(office_id)
         fact = in_force(record.actings, micros(at)) if record else None
         return self._systems.get(fact.system_id) if fact else None
 
     def offices_of(self, system_id: str, at: datetime) -> list[Office]:
-        """Return the offices that a system acts for at ``at``."""
+        """Return the offices that are assigned to a system at the given time."""
         t = micros(at)
         return [
             office_at(record, t)
@@ -301,7 +301,7 @@ class Directory:
         ]
 
     def every_office_of(self, system_id: str) -> list[Record]:
-        """Return the offices that a system acts for, did or will."""
+        """Return the offices that are assigned to a system at any time, past or future."""
         return [
             record
             for record in self.records()
@@ -319,7 +319,7 @@ class Directory:
 
 
 class Draft(Directory):
-    """A copy to which changes are applied one by one; their net effect is a single change."""
+    """A mutable copy of the directory that accumulates changes into a single net change."""
 
     __slots__ = ("_added", "_retired")
 
@@ -336,7 +336,7 @@ class Draft(Directory):
         self._retired: dict[Fact, None] = {}
 
     def apply(self, change: Change) -> None:
-        """Apply a change to this copy."""
+        """Apply a change to this draft of the directory."""
         self._instants |= instants_of(change.added)
         self._asked = (0, 0, {})
         for fact in change.retired:
@@ -362,11 +362,11 @@ class Draft(Directory):
                 self._add_fact(fact)
 
     def change(self) -> Change:
-        """Return the net change; a fact that was added and retired again is not part of it."""
+        """Return the draft's net change, omitting facts that were added and retired again."""
         return Change(added=tuple(self._added), retired=tuple(self._retired))
 
     def finish(self, version: int) -> Directory:
-        """Return the copy as a snapshot; the draft must not be used afterwards."""
+        """Convert the draft to a directory snapshot; the draft must not be used afterwards."""
         return Directory(version, self._records, self._holders, self._systems, self._instants)
 
     def _add_fact(self, fact: OfficeRelated) -> None:

@@ -1,11 +1,12 @@
-"""Plan acts of reorganisation: which facts end, which begin, and why an act is refused.
+"""Plan reorganisations of offices as changes to the directory's facts.
 
-An act changes nothing before its effective instant: facts that it ends keep their start, and new
-facts start at that instant. So an act can be recorded long before, takes effect automatically, and
-can be undone by retiring the facts that it added and restoring those that it retired.
+A reorganisation changes nothing before its effective time. The facts that it ends keep their start,
+and new facts start at the effective time. A reorganisation can therefore be recorded well in
+advance and takes effect automatically. It can be undone by retiring the facts that it added and
+restoring the facts that it retired.
 
 Cycles are impossible: a successor must be active when it succeeds, a closed office never reopens,
-and an act is refused if later recorded acts depend on the state before it.
+and a reorganisation is refused if later recorded ones depend on the state before it.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ from axis.formats.reading import Table
 
 
 def plan_acts(directory: Directory, acts: Iterable[Act], problems: Problems) -> Draft:
-    """Apply the acts to a draft in order, skipping those with problems, and return the draft."""
+    """Apply reorganisations in order to a new directory draft, skipping invalid ones."""
     draft = directory.draft()
     for act in acts:
         before = len(problems)
@@ -54,7 +55,7 @@ def plan_acts(directory: Directory, acts: Iterable[Act], problems: Problems) -> 
 
 
 def _settle_codes(draft: Draft, act: Act) -> Act:
-    """Return an act with the codes of its offices as the directory writes them."""
+    """Return a reorganisation with its office codes spelled as in the directory."""
 
     def settle(code: str) -> str:
         holders = draft.holders(code) if code else ()
@@ -75,10 +76,10 @@ def _settle_codes(draft: Draft, act: Act) -> Act:
 
 
 class _Planner(Parties):
-    """Plans one act on a draft."""
+    """A planner that computes the directory change for one reorganisation."""
 
     def run(self) -> Change:
-        """Return the change of the act; reasons to refuse it are added to the problems."""
+        """Return the directory change for the reorganisation, recording any problems."""
         olds = [record for code in self.act.old if (record := self._old(code)) is not None]
         if len(olds) == len(self.act.old):
             plan = {
@@ -92,7 +93,7 @@ class _Planner(Parties):
             plan(olds)
         return Change(added=tuple(self.added), retired=tuple(self.retired))
 
-    # --- kinds of acts ---
+    # --- kinds of reorganisation ---
 
     def _merge(self, olds: Sequence[Record]) -> None:
         if len(self.act.new) != 1:
@@ -152,8 +153,8 @@ class _Planner(Parties):
     def _move(self, olds: Sequence[Record]) -> None:
         t, act = self.act.at, self.act
         for old in olds:
-            standing = standing_at(old, t)
-            if act.level and standing and standing.level != act.level:
+            status = standing_at(old, t)
+            if act.level and status and status.level != act.level:
                 self._replace(old.standings, self._leveled, "level", old)
             elif not act.parent:
                 self._no("directory.nothing-to-change", kind=act.kind, code=code_at(old, t))
@@ -196,19 +197,19 @@ class _Planner(Parties):
             for onward in record.successions:
                 if onward.successor_id == old.office_id and onward.effective > t:
                     self._later("succession", record, onward.effective)
-        for standing in old.standings:
-            if standing.start >= t:
-                self._later("state", old, standing.start)
-            elif standing.end > t:
-                self.retired.append(standing)
-                self.added.append(structs.replace(standing, end=t))
+        for status in old.standings:
+            if status.start >= t:
+                self._later("state", old, status.start)
+            elif status.end > t:
+                self.retired.append(status)
+                self.added.append(structs.replace(status, end=t))
                 self.added.append(
-                    structs.replace(standing, state=State.CLOSED, start=t, end=FOREVER)
+                    structs.replace(status, state=State.CLOSED, start=t, end=FOREVER)
                 )
         spans: tuple[CodeFact | ParentFact, ...] = (*old.codes, *old.parents)
         for fact in spans:
             if fact.start == t and isinstance(fact, ParentFact):
-                self.retired.append(fact)  # added by an act of the same day, and ended by this one
+                self.retired.append(fact)  # added by another reorganisation of the same day
             elif fact.start >= t:
                 self._later("code" if isinstance(fact, CodeFact) else "parent", old, fact.start)
             elif fact.end > t:
@@ -216,7 +217,10 @@ class _Planner(Parties):
                 self.added.append(structs.replace(fact, end=t))
 
     def _replace(self, facts: Sequence[Any], new: Any, what: str, old: Record) -> None:
-        """Set another value from the act on; a value that begins later stays."""
+        """Replace the value of a fact from the reorganisation's effective time on.
+
+        A value that begins later is not overwritten.
+        """
         t = self.act.at
         fact = in_force(facts, t)
         if fact is None:
@@ -249,7 +253,7 @@ class _Planner(Parties):
                 self._reparent(child, into)
 
     def _rehome_system(self, olds: Sequence[Record], into: Record) -> None:
-        """Assign a successor without a system to the system of its predecessors."""
+        """Assign the predecessors' system to a successor office that has no system."""
         t = self.act.at
         if in_force(into.actings, t) is not None:
             return
@@ -289,23 +293,23 @@ class _Planner(Parties):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ActPlan:
-    """The net effect of acts, applied to a draft of the directory."""
+    """The net effect of reorganisations that were applied to a draft of the directory."""
 
     draft: Draft
     change: Change
     acts: int
-    table: Table | None = None  #: how the plan was read, if it was a file
+    table: Table | None = None  #: the parsed plan, if it was a file
 
     def summary(self) -> Mapping[str, int]:
-        """Return the summary that is stored with the change."""
+        """Return the summary that is stored with the directory change."""
         return count(self.change) | {"acts": self.acts}
 
 
 def plan_reorganisation(directory: Directory, acts: Sequence[Act], *, source: str) -> ActPlan:
-    """Return the net change of all acts, applied in order.
+    """Return the net directory change of a sequence of reorganisations.
 
     Raises:
-        DirectoryRefusedError: an act is impossible; every reason is listed.
+        DirectoryRefusedError: a reorganisation is impossible; every reason is listed.
     """
     problems = Problems()
     draft = plan_acts(directory, acts, problems)
@@ -315,10 +319,10 @@ def plan_reorganisation(directory: Directory, acts: Sequence[Act], *, source: st
 
 
 def plan_file(directory: Directory, data: bytes, *, source: str) -> ActPlan:
-    """Return the net change of the acts in a plan file.
+    """Return the net directory change of the reorganisations in a plan file.
 
     Raises:
-        DirectoryRefusedError: the file is not a valid plan, or one of its acts is impossible.
+        DirectoryRefusedError: the file is not a valid plan, or a reorganisation is impossible.
     """
     problems = Problems()
     acts, table = read_plan(data, problems)
@@ -329,7 +333,7 @@ def plan_file(directory: Directory, data: bytes, *, source: str) -> ActPlan:
 
 
 def count(change: Change) -> dict[str, int]:
-    """Return how many offices a change founds and closes, and how many successions it adds."""
+    """Count the offices that a change creates and closes, and the successions it adds."""
     return {
         "founded": sum(isinstance(fact, OfficeFact) for fact in change.added),
         "closed": sum(

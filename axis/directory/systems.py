@@ -1,4 +1,4 @@
-"""Plan changes of systems: add or change a system, or assign offices to it from an instant on."""
+"""Plan directory changes that add or update a system, or assign offices to it."""
 
 from __future__ import annotations
 
@@ -30,21 +30,21 @@ _ID: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}", re.ASCII)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SystemPlan:
-    """A planned change of systems."""
+    """A planned change to a system or to the offices that are assigned to it."""
 
     change: Change
     facts: Mapping[str, Any]
     childless: tuple[str, ...] = ()  #: named codes under which ``below`` found no office
 
     def summary(self) -> Mapping[str, Any]:
-        """Return the summary that is stored with the change."""
+        """Return the summary that is stored with the directory change."""
         return self.facts
 
 
 def plan_add(
     directory: Directory, system_id: str, *, name: str, receives_by: ReceivesBy, connected: bool
 ) -> SystemPlan:
-    """Return the change that adds a system; empty if the same system already exists.
+    """Return the directory change that adds a system, empty if it already exists.
 
     Raises:
         AxisError: ``system.bad-id``: the id cannot be part of a queue's name.

@@ -19,8 +19,8 @@ from axis.formats.days import read_day
 #: Dates without a time are days in Vietnam, which has one time zone and no summer time.
 VIETNAM: Final = timezone(timedelta(hours=7), "+07:00")
 
-ALWAYS: Final = -(2**62)  #: an unknown start: before every instant
-FOREVER: Final = 2**62  #: no end is known: after every instant
+ALWAYS: Final = -(2**62)  #: an unknown start, before every timestamp
+FOREVER: Final = 2**62  #: an unknown end, after every timestamp
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND: Final = timedelta(microseconds=1)
@@ -36,7 +36,7 @@ class Level(StrEnum):
 
 
 class Kind(StrEnum):
-    """The kind of an office."""
+    """The kind of an office, such as a People's Committee or a ministry."""
 
     COMMITTEE = "committee"  #: People's Committee (UBND)
     COUNCIL = "council"  #: People's Council (HĐND)
@@ -49,7 +49,7 @@ class Kind(StrEnum):
 
 
 class State(StrEnum):
-    """The state of an office at an instant."""
+    """The lifecycle state of an office: planned, active, suspended or closed."""
 
     PLANNED = "planned"  #: planned: it can be configured, but receives nothing yet
     ACTIVE = "active"
@@ -58,7 +58,7 @@ class State(StrEnum):
 
 
 class Scheme(StrEnum):
-    """The standard or list that a code belongs to."""
+    """The numbering standard that an office code belongs to."""
 
     QCVN102 = "qcvn102"  #: ``000.00.00.H49``, most significant part last
     QD20 = "qd20"  #: ``H49.12.34``, most significant part first
@@ -67,7 +67,7 @@ class Scheme(StrEnum):
 
 
 class ReceivesBy(StrEnum):
-    """How a system gets its deliveries."""
+    """The method by which a system receives its deliveries."""
 
     POLL = "poll"
     AMQP = "amqp"
@@ -76,12 +76,12 @@ class ReceivesBy(StrEnum):
     PEER = "peer"
 
 
-#: The ways that need a RabbitMQ queue for the system.
+#: The delivery methods that need a RabbitMQ queue for the system.
 QUEUED: Final = frozenset({ReceivesBy.AMQP, ReceivesBy.WEBHOOK})
 
 
 class SystemState(StrEnum):
-    """Whether a system may send and receive."""
+    """The state of a system, which determines whether it may send and receive."""
 
     ACTIVE = "active"
     SUSPENDED = "suspended"
@@ -89,7 +89,7 @@ class SystemState(StrEnum):
 
 
 class SuccessionKind(StrEnum):
-    """Why an office has a successor, or why its codes, name or place changed."""
+    """The kind of a reorganisation: merge, split, rename, recode, move or close."""
 
     MERGE = "merge"  #: n offices into one
     SPLIT = "split"  #: one office into n
@@ -100,7 +100,7 @@ class SuccessionKind(StrEnum):
 
 
 class RuleKind(StrEnum):
-    """How the successor that receives documents of a split office is chosen."""
+    """The criterion that selects a successor for the documents of a split office."""
 
     SUBUNIT = "subunit"  #: by the old sub-unit that the address names
     DOCUMENT_TYPE = "document-type"
@@ -112,14 +112,14 @@ class RuleKind(StrEnum):
 
 
 class OfficeFact(Struct, frozen=True, gc=False):
-    """An office exists; its key is opaque and never changes."""
+    """A directory fact that an office exists, with its opaque and permanent key."""
 
     office_id: str
     kind: str  #: a :class:`Kind`
 
 
 class StandingFact(Struct, frozen=True, gc=False):
-    """An office has a level and a state."""
+    """A directory fact that gives the level and state of an office for a period."""
 
     office_id: str
     level: str
@@ -129,7 +129,10 @@ class StandingFact(Struct, frozen=True, gc=False):
 
 
 class NameFact(Struct, frozen=True, gc=False):
-    """An office has a name; ``variant`` marks an alternative spelling, used only for searching."""
+    """A directory fact that gives the name of an office for a period.
+
+    ``variant`` marks an alternative spelling, used only for searching.
+    """
 
     office_id: str
     name: str
@@ -139,7 +142,7 @@ class NameFact(Struct, frozen=True, gc=False):
 
 
 class CodeFact(Struct, frozen=True, gc=False):
-    """An office has a code."""
+    """A directory fact that assigns a code to an office for a period."""
 
     office_id: str
     code: str
@@ -149,7 +152,7 @@ class CodeFact(Struct, frozen=True, gc=False):
 
 
 class ParentFact(Struct, frozen=True, gc=False):
-    """An office is subordinate to another."""
+    """A directory fact that makes one office subordinate to another for a period."""
 
     office_id: str
     parent_id: str
@@ -169,7 +172,7 @@ class ContactFact(Struct, frozen=True, gc=False):
 
 
 class SystemFact(Struct, frozen=True, gc=False):
-    """An eOffice installation."""
+    """A directory fact that describes an eOffice system."""
 
     system_id: str
     name: str
@@ -179,7 +182,7 @@ class SystemFact(Struct, frozen=True, gc=False):
 
 
 class ActingFact(Struct, frozen=True, gc=False):
-    """A system acts for an office."""
+    """A directory fact that a system sends and receives for an office during a period."""
 
     office_id: str
     system_id: str
@@ -188,15 +191,16 @@ class ActingFact(Struct, frozen=True, gc=False):
 
 
 class SuccessionFact(Struct, frozen=True, gc=False):
-    """From an instant on, an office is succeeded by another (by itself, if only its data changed).
+    """A directory fact that an office is succeeded by another from a given time.
 
-    All facts of one legal act share a ``succession_id``: one fact per pair of old and new office.
+    An office succeeds itself if only its data changed. All facts of one reorganisation share a
+    ``succession_id``, with one fact per pair of old and new office.
     """
 
     office_id: str
     succession_id: str
     kind: str
-    successor_id: str | None  #: None: closed without a successor
+    successor_id: str | None  #: None if the office closed without a successor
     effective: int
     legal_basis: str
 
@@ -217,13 +221,13 @@ class GroupFact(Struct, frozen=True, gc=False):
 
     group_id: str
     name: str
-    rule: str  #: such as ``level=commune below=H44``; empty: members by hand only
+    rule: str  #: such as ``level=commune below=H44``; empty if members are only added manually
     start: int
     end: int
 
 
 class MemberFact(Struct, frozen=True, gc=False):
-    """An office was added to a group by hand, or excluded although the rule matches it."""
+    """A directory fact that manually adds an office to a group or excludes it."""
 
     office_id: str
     group_id: str
@@ -236,7 +240,7 @@ class MemberFact(Struct, frozen=True, gc=False):
 
 
 class Office(Struct, frozen=True, kw_only=True):
-    """An office as it is at one instant."""
+    """A government office as of one point in time."""
 
     office_id: str
     code: str  #: its preferred code: QĐ 20 before QCVN 102 before the others
@@ -248,17 +252,17 @@ class Office(Struct, frozen=True, kw_only=True):
 
 
 class System(Struct, frozen=True, kw_only=True):
-    """An eOffice installation that acts for offices."""
+    """An eOffice system that sends and receives documents on behalf of offices."""
 
     system_id: str
     name: str
     receives_by: ReceivesBy
     state: SystemState
-    connected: bool  #: False: its documents are held until it connects
+    connected: bool  #: if False, its documents are held until it connects
 
 
 class Step(Struct, frozen=True, kw_only=True):
-    """One succession on the way from the addressed office to the receiving office."""
+    """One succession in the chain from the addressed office to the receiving office."""
 
     succession_id: str
     kind: SuccessionKind
@@ -270,15 +274,15 @@ class Step(Struct, frozen=True, kw_only=True):
 
     @property
     def effective_at(self) -> datetime:
-        """The instant from which on the succession is effective."""
+        """The time at which the succession takes effect."""
         return _EPOCH + self.effective * _MICROSECOND
 
 
 class HeldReason(StrEnum):
-    """Why a document is held for a decision by a person."""
+    """The reason why a document is held instead of being routed to an office."""
 
     DIVIDED = "divided"  #: several successors and no matching rule
-    RULE = "rule"  #: a rule says that a person decides
+    RULE = "rule"  #: a rule requires a manual decision
     NO_SUCCESSOR = "no-successor"
     SUSPENDED = "suspended"
 
@@ -287,7 +291,7 @@ class Served(Struct, frozen=True, kw_only=True):
     """The office that receives the documents for an address."""
 
     office_id: str
-    code: str  #: code of the receiving office at the given instant
+    code: str  #: code of the receiving office at the given time
     written_office_id: str  #: the office that the address names
     #: the successions followed; empty if the addressed office itself receives
     via: tuple[Step, ...] = ()
@@ -295,23 +299,26 @@ class Served(Struct, frozen=True, kw_only=True):
 
     @property
     def by_rule(self) -> bool:
-        """Whether a rule of a split office decided; such rules may depend on the document type."""
+        """Whether a split office's routing rule chose the receiving office.
+
+        Such rules may depend on the document type.
+        """
         return any(step.rule is not None for step in self.via)
 
 
 class Held(Struct, frozen=True, kw_only=True):
-    """The receiving office cannot be determined without a decision by a person."""
+    """The result for an address whose receiving office requires a manual decision."""
 
     reason: HeldReason
     office_id: str  #: the office at which the search ended
     written_office_id: str
-    candidates: tuple[str, ...]  #: ids of the offices that a person can choose from
+    candidates: tuple[str, ...]  #: ids of the offices that an operator can choose from
     via: tuple[Step, ...] = ()
     assigned_to: str | None = None
 
     @property
     def by_rule(self) -> bool:
-        """Whether it is held by the rules of a split office, or for lack of one."""
+        """Whether the document is held by a split office's rule, or because no rule matched."""
         return self.reason in {HeldReason.DIVIDED, HeldReason.RULE}
 
 
@@ -330,7 +337,9 @@ def moment(value: int) -> datetime | None:
 
 @lru_cache(maxsize=1024)
 def parse_moment(text: str) -> datetime:
-    """Read ``2025-07-01`` or ``01/07/2025`` (midnight in Vietnam) or an instant with an offset.
+    """Parse a date such as ``2025-07-01`` or ``01/07/2025``, or a time with an offset.
+
+    A date means midnight in Vietnam.
 
     Raises:
         ValueError: the text is neither, or has an hour without an offset.

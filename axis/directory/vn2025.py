@@ -5,8 +5,8 @@
                              QĐ 20/2020 as closed or kept by QĐ 09/2025, statistics codes before and
                              after QĐ 19/2025
 ``communes_2025.csv``        the 3,321 communes, wards and special zones, as of a later day
-``commune_succession.csv``   which commune became part of which: a line for each pair, so a divided
-                             commune has several; an island district that had no communes stands
+``commune_succession.csv``   the successor of each old commune: a line for each pair, so a divided
+                             commune has several; an island district that had no communes is listed
                              with empty cells
 ===========================  ======================================================================
 
@@ -69,9 +69,9 @@ COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
 }
 NEW_NAME: Final = "new_name_as_of_2026-08"
 
-#: The reform takes effect on this day.
+#: The day on which the reform takes effect.
 REFORM: Final = micros(datetime(2025, 7, 1, tzinfo=VIETNAM))
-#: Đồng Nai becomes a city and ten of its communes wards (NQ 30/2026/QH16, 237/NQ-UBTVQH16).
+#: Đồng Nai becomes a city and ten of its communes become wards (NQ 30/2026/QH16, 237/NQ-UBTVQH16).
 CITY: Final = micros(datetime(2026, 4, 30, tzinfo=VIETNAM))
 #: The day for which ``provinces.csv`` and ``communes_2025.csv`` give the names.
 AS_OF: Final = micros(datetime(2026, 8, 1, tzinfo=VIETNAM))
@@ -83,7 +83,7 @@ BASIS_CITY: Final = "NQ 30/2026/QH16; 237/NQ-UBTVQH16"
 
 @dataclass(frozen=True, slots=True)
 class Files:
-    """The lines of the three files, and the explained differences between them."""
+    """The rows of the three data files of the 2025 reform, and their known differences."""
 
     provinces: Sequence[Line]
     communes: Sequence[Line]
@@ -94,7 +94,7 @@ class Files:
 
 
 def read_files(contents: Mapping[str, bytes], problems: Problems) -> Files:
-    """Read and compare the three files; contradictions are added to ``problems``."""
+    """Read and cross-check the 2025 reform's data files; add errors to ``problems``."""
     lines: dict[str, Sequence[Line]] = {}
     for name, columns in COLUMNS.items():
         if name not in contents:
@@ -118,7 +118,7 @@ def read_files(contents: Mapping[str, bytes], problems: Problems) -> Files:
 
 
 def is_renamed_city(province: str, old: str, new: str) -> bool:
-    """Return whether two names differ only in the type, because Đồng Nai became a city."""
+    """Return whether two names differ only in the prefix changed by Đồng Nai's city status."""
     return province.endswith("Đồng Nai") and is_same_name(
         old.removeprefix("Tỉnh ").removeprefix("Xã "),
         new.removeprefix("Thành phố ").removeprefix("Phường "),
@@ -126,7 +126,7 @@ def is_renamed_city(province: str, old: str, new: str) -> bool:
 
 
 class _Notes:
-    """Collects problems of one file, with line and column."""
+    """A collector of the problems in one data file, with their lines and columns."""
 
     def __init__(self, file: str, problems: Problems) -> None:
         self.file = file
@@ -233,9 +233,9 @@ def _check_succession(files: Files, problems: Problems) -> None:
         (line.cells["province_gso_code"], line.cells["full_name"]): code
         for code, line in communes.items()
     }
-    told = {line.cells["new_commune_code"] for line in files.succession}
+    successor_codes = {line.cells["new_commune_code"] for line in files.succession}
     pairs: dict[tuple[str, str], Line] = {}
-    ways = Counter(
+    successor_counts = Counter(
         line.cells["old_commune_code"]
         for line in files.succession
         if line.cells["old_commune_code"]
@@ -245,7 +245,7 @@ def _check_succession(files: Files, problems: Problems) -> None:
         for line in files.succession
         if line.cells["old_commune_code"]
     }
-    said: dict[tuple[str, str], str] = {}
+    names_seen: dict[tuple[str, str], str] = {}
     explained: set[str] = set()
     for line in files.succession:
         cells = line.cells
@@ -268,11 +268,11 @@ def _check_succession(files: Files, problems: Problems) -> None:
             ("old", old, "old_commune"),
             ("new", new, "new_commune"),
         ):
-            before = said.setdefault((kind, code), cells[column]) if code else cells[column]
+            before = names_seen.setdefault((kind, code), cells[column]) if code else cells[column]
             if before != cells[column]:
                 notes.contradiction(line, column, cells[column], before)
-        if (ways[old] > 1) != (cells["is_divided"] == "True") and old:
-            notes.contradiction(line, "is_divided", cells["is_divided"], str(ways[old] > 1))
+        if (successor_counts[old] > 1) != (cells["is_divided"] == "True") and old:
+            notes.contradiction(line, "is_divided", cells["is_divided"], str(successor_counts[old] > 1))
         if bool(old) != bool(cells["old_commune"]) or (
             not old and cells["old_district_code"] in full
         ):
@@ -283,28 +283,28 @@ def _check_succession(files: Files, problems: Problems) -> None:
             continue
         explained.add(new)
         if new not in communes:
-            twin = named.get((cells["new_province_code"], cells["new_commune"]))
-            if twin is None or twin in told:
+            same_code = named.get((cells["new_province_code"], cells["new_commune"]))
+            if same_code is None or same_code in successor_codes:
                 notes.missing(line, "new_commune_code", new)
                 continue
-            files.same_commune[new] = twin
+            files.same_commune[new] = same_code
             files.explained["one commune under two codes, both kept"] += 1
         _explain_name(files, notes, line, communes[files.same_commune.get(new, new)])
-    lacking = set(communes) - told - set(files.same_commune.values())
+    lacking = set(communes) - successor_codes - set(files.same_commune.values())
     for code in sorted(lacking):
         _Notes(COMMUNES, problems).missing(communes[code], "commune_code", code)
     files.explained["commune divided, held until a rule is set"] += sum(
-        count > 1 for count in ways.values()
+        count > 1 for count in successor_counts.values()
     )
 
 
 def _explain_name(files: Files, notes: _Notes, line: Line, commune: Line) -> None:
-    told, listed = line.cells["new_commune"], commune.cells["full_name"]
-    if told == listed:
+    stated, listed = line.cells["new_commune"], commune.cells["full_name"]
+    if stated == listed:
         return
-    if is_same_name(told, listed):
+    if is_same_name(stated, listed):
         files.explained["tone mark or capital written differently"] += 1
-    elif is_renamed_city(line.cells["new_province"], told, listed):
+    elif is_renamed_city(line.cells["new_province"], stated, listed):
         files.explained["renamed on 2026-04-30"] += 1
     else:
-        notes.contradiction(line, "new_commune", told, listed)
+        notes.contradiction(line, "new_commune", stated, listed)

@@ -1,4 +1,4 @@
-"""Export the files of 1 July 2025 from the directory, identical to the imported ones to the byte.
+"""Export the data files of the 1 July 2025 reform, byte for byte as they were imported.
 
 The cells come from the directory: codes and names of the offices at the dates of the files. In
 addition, the axis stores the order of the lines and the cells that are not facts: remarks about
@@ -34,7 +34,7 @@ BEFORE = REFORM - 1
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Source:
-    """A line of an imported file: its offices, and the cells that are not facts."""
+    """A row of an imported data file, with its offices and its non-derivable cells."""
 
     file: str
     line: int  #: 1 is the header
@@ -43,7 +43,7 @@ class Source:
 
 
 def sources_of(directory: Directory, files: Files) -> Iterator[Source]:
-    """Yield what must be stored for each line, in addition to the facts in ``directory``."""
+    """Yield the data of each imported row that must be stored besides the directory's facts."""
     for name, line, offices in _lines(files):
         derived = _cells(directory, name, offices)
         rest = {key: cell for key, cell in line.cells.items() if derived.get(key) != cell}
@@ -51,7 +51,7 @@ def sources_of(directory: Directory, files: Files) -> Iterator[Source]:
 
 
 def export_rows(directory: Directory, sources: Iterable[Source]) -> dict[str, list[dict[str, str]]]:
-    """Return the rows of each file, in its order."""
+    """Rebuild the rows of each imported data file, in their original order."""
     rows: dict[str, list[dict[str, str]]] = {name: [] for name in COLUMNS}
     for source in sources:
         rows[source.file].append({**_cells(directory, source.file, source.offices), **source.rest})
@@ -59,7 +59,7 @@ def export_rows(directory: Directory, sources: Iterable[Source]) -> dict[str, li
 
 
 def encode_rows(columns: Sequence[str], rows: Iterable[Mapping[str, str]]) -> bytes:
-    """Return a CSV file as the originals are: UTF-8 without BOM, lines ending in CR LF."""
+    """Encode rows as CSV in the format of the original files: UTF-8 without BOM, CR LF."""
     text = io.StringIO(newline="")
     write_csv(text, chain([columns], ([row.get(name, "") for name in columns] for row in rows)))
     return text.getvalue().encode()
@@ -140,7 +140,7 @@ def _pair(directory: Directory, by_role: Mapping[str, Record]) -> dict[str, str]
 
 
 def _name_in_succession_file(record: Record) -> str:
-    """Return a name in the spelling of the succession file."""
+    """Return an office's name as it is spelled in ``commune_succession.csv``."""
     for fact in record.names:
         if fact.variant and fact.start == REFORM:
             return fact.name
@@ -155,7 +155,7 @@ def _above(directory: Directory, record: Record, t: int) -> Record | None:
 
 
 def _code(record: Record | None, scheme: Scheme, t: int) -> str:
-    """Return the code of a scheme at an instant; for statistics codes the short one."""
+    """Return an office's shortest code in a scheme at a timestamp."""
     if record is None:
         return ""
     codes = [f.code for f in record.codes if f.scheme == scheme and f.start <= t < f.end]

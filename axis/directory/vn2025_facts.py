@@ -1,4 +1,4 @@
-"""Derive the directory's facts from the files of 1 July 2025.
+"""Derive directory facts from the data files of the 1 July 2025 reform.
 
 - A province whose QĐ 20 code survives continues as the same office; the others are merged into it.
 - A commune that was not merged continues under its province; all others close, and the new ones are
@@ -45,7 +45,7 @@ from axis.formats.problems import Line
 
 
 def facts_of(files: Files) -> Iterator[Fact]:
-    """Yield every fact that follows from the files."""
+    """Yield every directory fact that is derived from the 2025 reform's data files."""
     yield from _provinces(files)
     yield from _districts(files)
     yield from _old_communes(files)
@@ -64,21 +64,21 @@ def district_key(cells: Mapping[str, str]) -> str:
 
 
 def old_key(cells: Mapping[str, str]) -> str:
-    """Return the key of the old office in a line: a commune, or an island district."""
+    """Return the key of the old commune or island district in a succession file row."""
     if not cells["old_commune_code"]:
         return district_key(cells)
     return office_key(_path(cells), ALWAYS)
 
 
 def new_keys(files: Files) -> dict[str, str]:
-    """Return the key of each new commune by the code that the succession file has for it."""
+    """Return the key of each new commune, indexed by its code in the succession file."""
     keys = {}
     for line in files.succession:
         code = line.cells["new_commune_code"]
-        goes_on = line.cells["is_merged"] == "False"
-        keys[code] = old_key(line.cells) if goes_on else office_key(code, REFORM)
-    for told, listed in files.same_commune.items():
-        keys[listed] = keys[told]
+        continues = line.cells["is_merged"] == "False"
+        keys[code] = old_key(line.cells) if continues else office_key(code, REFORM)
+    for succession_code, listed in files.same_commune.items():
+        keys[listed] = keys[succession_code]
     return keys
 
 
@@ -103,8 +103,8 @@ def _provinces(files: Files) -> Iterator[Fact]:
             yield NameFact(key, cells["old_name"], False, ALWAYS, FOREVER)
             yield CodeFact(key, old_gso, Scheme.STATISTICS, ALWAYS, REFORM)
             continue
-        told = spelled[new_gso]["new_province"] if new_gso in spelled else cells["old_name"]
-        yield from _names(key, cells["old_name"], told, cells[NEW_NAME], cells["old_name"])
+        reform_name = spelled[new_gso]["new_province"] if new_gso in spelled else cells["old_name"]
+        yield from _names(key, cells["old_name"], reform_name, cells[NEW_NAME], cells["old_name"])
         if old_gso == new_gso:
             yield CodeFact(key, old_gso, Scheme.STATISTICS, ALWAYS, FOREVER)
         else:
@@ -159,21 +159,21 @@ def _new_communes(files: Files) -> Iterator[Fact]:
     for line in files.succession:
         code = line.cells["new_commune_code"]
         lines.setdefault(files.same_commune.get(code, code), line)
-    other_code = {listed: told for told, listed in files.same_commune.items()}
+    other_code = {listed: succession_code for succession_code, listed in files.same_commune.items()}
     keys = new_keys(files)
     for commune in files.communes:
         code = commune.cells["commune_code"]
         cells = lines[code].cells
         key = keys[code]
-        goes_on = cells["is_merged"] == "False"
-        start = ALWAYS if goes_on else REFORM
-        if not goes_on:
+        continues = cells["is_merged"] == "False"
+        start = ALWAYS if continues else REFORM
+        if not continues:
             yield OfficeFact(key, Kind.COMMITTEE)
         yield StandingFact(key, Level.COMMUNE, State.ACTIVE, start, FOREVER)
-        before = cells["old_commune"] if goes_on else None
+        before = cells["old_commune"] if continues else None
         listed = commune.cells["full_name"]
         yield from _names(key, before, cells["new_commune"], listed, cells["new_province"])
-        if goes_on and cells["old_commune_code"] != code:
+        if continues and cells["old_commune_code"] != code:
             yield CodeFact(key, cells["old_commune_code"], Scheme.STATISTICS, ALWAYS, REFORM)
             start = REFORM
         yield CodeFact(key, code, Scheme.STATISTICS, start, FOREVER)
@@ -183,15 +183,15 @@ def _new_communes(files: Files) -> Iterator[Fact]:
 
 
 def _names(
-    key: str, before: str | None, told: str, listed: str, province: str
+    key: str, before: str | None, reform_name: str, listed: str, province: str
 ) -> Iterator[NameFact | SuccessionFact]:
     """Yield the names of an office that exists after the reform.
 
-    ``told`` is its name on the day of the reform, ``listed`` the one a year later: another
-    spelling, or a new name as a city or ward.
+    ``reform_name`` is its name on the day of the reform. ``listed`` is its name a year later, which
+    may be another spelling, or a new name as a city or ward.
     """
-    renamed = told != listed and is_renamed_city(province, told, listed) and told[:2] != listed[:2]
-    official = told if renamed else _capital(listed)
+    renamed = reform_name != listed and is_renamed_city(province, reform_name, listed) and reform_name[:2] != listed[:2]
+    official = reform_name if renamed else _capital(listed)
     if before == official:
         start = ALWAYS
     else:
@@ -209,24 +209,24 @@ def _names(
         yield SuccessionFact(
             key, f"vn2026-name-{key}", SuccessionKind.RENAME, key, CITY, BASIS_CITY
         )
-    elif told != official:
-        yield NameFact(key, told, True, REFORM, FOREVER)
+    elif reform_name != official:
+        yield NameFact(key, reform_name, True, REFORM, FOREVER)
 
 
 def _edges(files: Files) -> Iterator[SuccessionFact]:
     for line in files.provinces:
         cells = line.cells
         old, new = cells["old_h_code"], cells["new_h_code"]
-        act = f"vn2025-{new}"
+        succession_id = f"vn2025-{new}"
         if old != new:
             into = province_key(new)
             yield SuccessionFact(
-                province_key(old), act, SuccessionKind.MERGE, into, REFORM, BASIS_REFORM
+                province_key(old), succession_id, SuccessionKind.MERGE, into, REFORM, BASIS_REFORM
             )
         elif cells["old_gso_code"] != cells["new_gso_code"]:
             key = province_key(old)
             basis = "QĐ 19/2025/QĐ-TTg"
-            yield SuccessionFact(key, f"{act}-code", SuccessionKind.RECODE, key, REFORM, basis)
+            yield SuccessionFact(key, f"{succession_id}-code", SuccessionKind.RECODE, key, REFORM, basis)
     keys = new_keys(files)
     for line in files.succession:
         cells = line.cells
@@ -236,8 +236,8 @@ def _edges(files: Files) -> Iterator[SuccessionFact]:
             kind = SuccessionKind.SPLIT
         elif cells["is_merged"] == "False":
             kind = SuccessionKind.MOVE
-        act = hashlib.sha256(f"vn2025|{code}".encode()).hexdigest()[:20]
-        yield SuccessionFact(old_key(cells), act, kind, keys[code], REFORM, BASIS_COMMUNES)
+        succession_id = hashlib.sha256(f"vn2025|{code}".encode()).hexdigest()[:20]
+        yield SuccessionFact(old_key(cells), succession_id, kind, keys[code], REFORM, BASIS_COMMUNES)
 
 
 def _capital(name: str) -> str:

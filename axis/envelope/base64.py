@@ -1,8 +1,8 @@
-"""Decode the Base64 text of attachments in pieces, without copying large texts.
+"""Decode the Base64 text of attachments in chunks, without copying large texts.
 
-The text may contain line breaks and other white space; any other character outside the alphabet,
-and wrong padding, is refused. pybase64 decodes about thirty times as fast as the standard library,
-which is used where it is not installed, as with the client package.
+The text may contain line breaks and other white space. Any other character outside the alphabet is
+refused, and so is wrong padding. pybase64 decodes about thirty times as fast as the standard
+library, which is the fallback if pybase64 is not installed, as with the client package.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ _WHITE_SPACE: Final = dict.fromkeys(map(ord, " \t\r\n"))
 
 
 def decode_slowly(text: str | bytes | memoryview) -> bytes:
-    """Decode with the standard library, as strictly as pybase64.
+    """Decode Base64 with the standard library, as strictly as pybase64.
 
     Raises:
-        binascii.Error: it has another character, or its padding is wrong.
-        ValueError: it has a character that is not ASCII.
+        binascii.Error: the text has a character outside the alphabet, or wrong padding.
+        ValueError: the text has a character that is not ASCII.
     """
     if len(text) % 4:  # the standard library accepts "QUJD="
         raise binascii.Error("4 × n characters are needed")
@@ -50,10 +50,10 @@ encode, decode = _fastest()
 
 
 def decode_pieces(text: str) -> Iterator[bytes]:
-    """Yield the bytes of a Base64 text in pieces of at most 768 KiB.
+    """Decode a Base64 text and yield its bytes in chunks of at most 768 KiB.
 
     Raises:
-        NotBase64Error: the text is not Base64; ``got`` says where.
+        NotBase64Error: the text is not Base64; ``got`` gives the position.
     """
     if len(text) <= PIECE_CHARACTERS:
         yield _decode(text, 0)
@@ -77,9 +77,10 @@ def decode_pieces(text: str) -> Iterator[bytes]:
 
 
 def decode_plain(text: memoryview) -> Iterator[bytes]:
-    """Yield the bytes of a Base64 text that has no white space except spaces and line feeds.
+    """Decode raw Base64 bytes in chunks, allowing only spaces and line feeds as white space.
 
-    For bytes that no parser has checked: any other character is refused, without its position.
+    This is for bytes that no parser has checked. Any other character is refused, without its
+    position.
 
     Raises:
         NotBase64Error: there is another character, or the padding is wrong.
@@ -118,10 +119,10 @@ def _decode(text: str, offset: int) -> bytes:
 
 
 def _fault(text: str, offset: int) -> str:
-    """Return the error for the first character that is not Base64, else for the padding."""
-    strange = _STRANGE.search(text)
-    if strange is None:
+    """Describe the first invalid character of a Base64 text, or else its wrong padding."""
+    invalid = _STRANGE.search(text)
+    if invalid is None:
         return f"'=' × {text.count('=')}, 4 × n + {len(text) % 4}"
-    char = strange[0]
-    shown = char if char.isprintable() else "–"
-    return f"'{shown}' U+{ord(char):04X} @ {offset + strange.start()}"
+    char = invalid[0]
+    printable = char if char.isprintable() else "–"
+    return f"'{printable}' U+{ord(char):04X} @ {offset + invalid.start()}"

@@ -1,4 +1,4 @@
-"""Value types that packages of all types share: organizations, attachments, kinds of signature."""
+"""Value types shared by all packages: organizations, attachments and signature kinds."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ OrganId = NewType("OrganId", str)  #: code of an office: an opaque key, compared
 DocumentId = NewType("DocumentId", str)  #: the sender's id of a document
 SystemId = NewType("SystemId", str)  #: id of an eOffice installation
 
-#: The two types of edXML, as records and rules name them, and the type that documents can answer.
+#: The names of edXML's two message types, and of the type that documents can respond to.
 DOCUMENT: Final = "document"
 STATUS: Final = "status"
 TASK: Final = "task"
@@ -27,7 +27,7 @@ class SignatureKind(Enum):
 
 
 class Organization(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """A sender or receiver (From, To)."""
+    """The sending or receiving organization of a package (``From`` or ``To``)."""
 
     organ_id: OrganId
     organization_in_charge: str | None = None
@@ -40,20 +40,23 @@ class Organization(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class ManifestReference(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """An attachment as the envelope names it."""
+    """An entry in the envelope's manifest that describes one attachment."""
 
     content_id: str  #: without ``cid:``
-    attachment_name: str | None = None  #: name shown to people; never a path
+    attachment_name: str | None = None  #: display name; never a path
     content_type: str | None = None  #: content type as declared; unreliable
     description: str | None = None
 
 
 class Attachment(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """An attachment that travels inside the package; the bytes are yielded by the reader."""
+    """The metadata and digest of an attachment that is embedded in a package.
+
+    The reader yields its bytes separately.
+    """
 
     content_id: str  #: without ``cid:``
     sha256: bytes  #: SHA-256 of the decoded bytes (32 bytes)
-    size_bytes: int  #: decoded
+    size_bytes: int  #: size after decoding
     is_zip: bool = False  #: starts with ``PK\\x03\\x04``: the Java SDK wraps each file so
     attachment_name: str | None = None
     content_type: str | None = None

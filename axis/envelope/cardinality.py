@@ -1,4 +1,4 @@
-"""Check how often elements occur where their order is free, which XSD 1.0 cannot express.
+"""Check the occurrence counts of unordered XML elements, which XSD 1.0 cannot express.
 
 The numbers follow the profile in ``docs/edxml.md``; all other cardinalities are in the schema.
 """
@@ -14,7 +14,7 @@ from lxml import etree
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.tree import EDXML, local_name, place_of
 
-Occurs = tuple[int, int | None]  #: (least, most) occurrences; None: unlimited
+Occurs = tuple[int, int | None]  #: (minimum, maximum) occurrences; None for unlimited
 
 MESSAGE_HEADER: Final[Mapping[str, Occurs]] = {
     "From": (1, 1),
@@ -45,19 +45,19 @@ def faults(parent: etree._Element, table: Mapping[str, Occurs]) -> Iterator[Enve
     """Yield an error for each child element that occurs too rarely or too often."""
     counted = Counter(child.tag for child in parent)
     rule = f"edXML {local_name(parent)}"
-    for name, (least, most) in table.items():
+    for name, (minimum, maximum) in table.items():
         tag = f"{{{EDXML}}}{name}"
         got = counted[tag]
-        if got < least:
+        if got < minimum:
             yield EnvelopeError(
                 "schema.missing-element", place=place_of(parent), rule=rule, expected=name, got="–"
             )
-        if most is not None and got > most:
-            second = [child for child in parent if child.tag == tag][most]
+        if maximum is not None and got > maximum:
+            second = [child for child in parent if child.tag == tag][maximum]
             yield EnvelopeError(
                 "schema.repeated-element",
                 place=place_of(second),
                 rule=rule,
-                expected=f"{name} ≤ {most}",
+                expected=f"{name} ≤ {maximum}",
                 got=got,
             )

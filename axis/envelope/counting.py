@@ -1,7 +1,7 @@
-"""Count the elements and attributes of a package exactly with expat, and locate faults.
+"""Count the elements and attributes of a package exactly with expat, and locate errors.
 
 No tree is built, and the text of attachments is skipped. This runs only if the estimate of the
-prescan exceeds a limit, and on refused packages, to find the position of the fault.
+prescan exceeds a limit, and on refused packages to find the position of the error.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _PIECE: Final = 1024 * 1024
 _NAME: Final = re.compile(r"</?([^\s/>=]{1,80})")
 _PREFIX: Final = re.compile(r"[\w.-]+(?=:)")
 
-#: expat's error codes, as our error class and what was expected; all others: not well-formed.
+#: Our error code and expected text for each expat error. All others mean "not well-formed".
 _BY_EXPAT: Final[dict[str, tuple[str, str]]] = {
     errors.XML_ERROR_NO_ELEMENTS: ("envelope.truncated", "</edXML>"),
     errors.XML_ERROR_UNCLOSED_TOKEN: ("envelope.truncated", ">"),
@@ -49,7 +49,7 @@ _BY_EXPAT: Final[dict[str, tuple[str, str]]] = {
 
 @dataclass(slots=True)
 class Counts:
-    """The counts so far."""
+    """Running totals of the XML elements, attributes and nesting depth of a package."""
 
     elements: int = 0
     depth: int = 0
@@ -60,7 +60,7 @@ class Counts:
 
 
 def count(body: bytes, texts: Ranges, limits: Limits) -> Counts:
-    """Count a whole package exactly, and check it against the limits and the XML profile.
+    """Count a package's XML nodes exactly, and check the limits and the XML profile.
 
     ``texts`` are the ranges of attachment text; they are not read.
 
@@ -71,10 +71,10 @@ def count(body: bytes, texts: Ranges, limits: Limits) -> Counts:
 
 
 def place_at(body: bytes, texts: Sequence[tuple[int, int]], index: int) -> Place:
-    """Return the position of a byte between two tags.
+    """Return the XPath, line and column of a byte offset between two tags.
 
     Raises:
-        EnvelopeError: the package is not well-formed before it.
+        EnvelopeError: the package is not well-formed before that offset.
     """
     counting = _Count(body, tuple(texts), None)
     counting.run_to(index)
@@ -91,7 +91,7 @@ def refuse_declaration(declaration: bytes) -> None:
 
 
 def explain(body: bytes) -> EnvelopeError | None:
-    """Return why a package is not well-formed, or None if expat finds no fault."""
+    """Return the error for a package that is not well-formed, or None if expat finds none."""
     try:
         _Count(body, (), None).run()
     except EnvelopeError as refusal:
@@ -100,7 +100,7 @@ def explain(body: bytes) -> EnvelopeError | None:
 
 
 class _Count:
-    """One pass of expat over one package."""
+    """A single expat pass over a package that counts XML nodes and enforces limits."""
 
     def __init__(self, body: bytes, texts: Ranges, limits: Limits | None) -> None:
         self.body = body
@@ -228,7 +228,7 @@ class _Count:
             raise EnvelopeError(code, place=self.place(), expected=f"≤ {limit}", got=got, **facts)
 
     def refuse(self, error: ExpatError) -> NoReturn:
-        """Convert an expat error into ours."""
+        """Raise the :class:`EnvelopeError` that corresponds to an expat error."""
         message = errors.messages.get(error.code, "")
         code, expected = _BY_EXPAT.get(message, ("envelope.not-well-formed", "XML 1.0"))
         index = max(self.parser.ErrorByteIndex, 0)
@@ -248,7 +248,10 @@ class _Count:
         raise EnvelopeError(code, place=place, expected=expected, got=got) from error
 
     def refuse_encoding(self, place: Place) -> None:
-        """Distinguish invalid UTF-8 from characters that XML does not allow."""
+        """Raise an encoding error if the package is not valid UTF-8.
+
+        This distinguishes invalid UTF-8 from characters that XML does not allow.
+        """
         decoder = codecs.getincrementaldecoder("utf-8")()
         size = len(self.body)
         for at in range(0, size, _PIECE):

@@ -1,4 +1,4 @@
-"""Parse and write the dates and times of packages; the original text is always kept.
+"""Parse and format the dates and times in packages, keeping the original text.
 
 The standard's formats are ``yyyy/MM/dd`` and ``yyyy/MM/dd HH:mm:ss`` in Vietnamese time (UTC+7).
 Official samples contain days that do not exist (``2014/02/30``), so a parsed value may be None.
@@ -24,26 +24,26 @@ _TIME: Final = re.compile(r"\d{4}/\d{2}/\d{2} \d{2}:\d{2}:\d{2}", re.ASCII)
 
 
 class WrittenDate(msgspec.Struct, frozen=True, gc=False):
-    """A date: the original text and the parsed value."""
+    """A date in a package, with its original text and its parsed value."""
 
     raw: str  #: as in the package, without surrounding white space
     date: date | None  #: None if the day does not exist
 
     @property
     def is_standard(self) -> bool:
-        """Whether the form is ``yyyy/MM/dd`` and the day exists."""
+        """Whether the text has the format ``yyyy/MM/dd`` and is a valid date."""
         return self.date is not None and _DATE.fullmatch(self.raw) is not None
 
 
 class WrittenTime(msgspec.Struct, frozen=True, gc=False):
-    """A point in time: the original text and the parsed value."""
+    """A timestamp in a package, with its original text and its parsed value."""
 
     raw: str  #: as in the package, without surrounding white space
     at: datetime | None  #: aware UTC; None if the day or time does not exist
 
     @property
     def is_standard(self) -> bool:
-        """Whether the form is ``yyyy/MM/dd HH:mm:ss`` and the instant exists."""
+        """Whether the text has the format ``yyyy/MM/dd HH:mm:ss`` and is a valid time."""
         return self.at is not None and _TIME.fullmatch(self.raw) is not None
 
 
@@ -62,7 +62,7 @@ def parse_date(text: str) -> WrittenDate | None:
 
 
 def parse_time(text: str) -> WrittenTime | None:
-    """Parse a point in time; return None if the text does not have the form of one.
+    """Parse a timestamp; return None if the text does not have the form of a timestamp.
 
     The default is Vietnamese time (UTC+7) and midnight.
     """
@@ -85,12 +85,12 @@ def parse_time(text: str) -> WrittenTime | None:
 
 
 def write_date(day: date) -> WrittenDate:
-    """Return a date in the standard's format."""
+    """Format a date as ``yyyy/MM/dd``, the edXML format."""
     return WrittenDate(f"{day.year:04d}/{day.month:02d}/{day.day:02d}", day)
 
 
 def write_time(at: datetime) -> WrittenTime:
-    """Return an instant in the standard's format, in Vietnamese time, truncated to the second."""
+    """Format a timestamp for edXML, in Vietnamese time and truncated to the second."""
     local = at.astimezone(VIETNAM).replace(microsecond=0)
     day = f"{local.year:04d}/{local.month:02d}/{local.day:02d}"
     return WrittenTime(f"{day} {local:%H:%M:%S}", local.astimezone(UTC))

@@ -1,4 +1,4 @@
-"""Take the attachments out of an unsigned package, so that they can be sent separately."""
+"""Detach the attachments from an unsigned package, so that they can be sent separately."""
 
 from __future__ import annotations
 
@@ -15,29 +15,29 @@ from axis.envelope.values import Attachment, DocumentEnvelope, ManifestReference
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Listed:
-    """An attachment that a package names."""
+    """An attachment that is listed in a package's manifest."""
 
     reference: ManifestReference
     attachment: Attachment | None  #: None if it is not inside the package
 
     @property
     def content_id(self) -> str:
-        """Its id, without ``cid:``."""
+        """The attachment's ContentId, without the ``cid:`` prefix."""
         return self.reference.content_id
 
     @property
     def name(self) -> str | None:
-        """Its name, as shown to people."""
+        """The display name of the attachment."""
         return self.reference.attachment_name or (
             self.attachment.attachment_name if self.attachment else None
         )
 
 
 class Unsigned:
-    """A package before it is signed, with its attachments inside or beside it."""
+    """A package that is not yet signed, with inline or detached attachments."""
 
     def __init__(self, body: bytes) -> None:
-        """Read a package.
+        """Parse an unsigned package from its bytes.
 
         Raises:
             EnvelopeError: the body is not a valid package.
@@ -57,7 +57,7 @@ class Unsigned:
         )
 
     def content(self, content_id: str) -> Iterator[bytes]:
-        """Yield the bytes of an attachment inside the package, in pieces.
+        """Yield the decoded bytes of an inline attachment in chunks.
 
         Raises:
             EnvelopeError: ``attachment.missing``: the package does not contain it.

@@ -1,4 +1,4 @@
-"""List all faults of a refused package with xmlschema, for the person who must fix it.
+"""List all errors of a refused package with xmlschema, to help the sender fix them.
 
 xmlschema is about two hundred times as slow as libxml2, so it runs only on packages that libxml2
 refused, and without the text of attachments.
@@ -27,10 +27,10 @@ from axis.errors import Fact, Place, Refusal
 if TYPE_CHECKING:
     import xmlschema
 
-MOST_ELEMENTS: Final = 2_000  #: most elements of a package that xmlschema validates
-MOST_ATTRIBUTES: Final = 200  #: likewise
+MOST_ELEMENTS: Final = 2_000  #: maximum number of elements that xmlschema validates
+MOST_ATTRIBUTES: Final = 200  #: maximum number of attributes that xmlschema validates
 
-#: The libxml2 fault class for each xmlschema validator class.
+#: The libxml2 error type for each xmlschema validator class.
 _NAMES: Final = {
     "XsdPatternFacets": "SCHEMAV_CVC_PATTERN_VALID",
     "XsdEnumerationFacets": "SCHEMAV_CVC_ENUMERATION_VALID",
@@ -46,7 +46,7 @@ _NAMES: Final = {
 def diagnose(
     body: bytes, limits: Limits = DEFAULT, *, attachments_apart: bool | None = None
 ) -> list[Refusal]:
-    """Return every reason to refuse a package, by line; empty if it is valid.
+    """Return every reason to refuse a package, sorted by line; empty if it is valid.
 
     A package that is not well-formed or breaks a limit has only that reason; the rest is not
     checked.
@@ -59,21 +59,21 @@ def diagnose(
         return [error.refusal]
     different: dict[tuple[str | None, int | None, Fact], Refusal] = {}
     for fault in (
-        *schema.faults(tree),  # the fault that refused it is always included
+        *schema.faults(tree),  # always include the error that refused the package
         *schema_faults(body, scan, kind),
         *islice(_faults_beyond_schema(tree, kind, limits, attachments_apart), MOST),
     ):
         refusal = fault.refusal
         place = refusal.place or Place()
-        # several elements may be missing at one position; other faults are reported once per
-        # position
+        # Several elements may be missing at one position. Other errors are reported once per
+        # position.
         what = refusal.facts.get("expected") if refusal.code == "schema.missing-element" else None
         different.setdefault((place.xpath, place.line, what), refusal)
     return sorted(different.values(), key=_line)[:MOST]
 
 
 def schema_faults(body: bytes, scan: Scan, kind: Kind) -> list[EnvelopeError]:
-    """Return the faults that xmlschema finds in a package, without its attachments.
+    """Return the errors that xmlschema finds in a package, ignoring its attachments.
 
     Packages with very many elements or attributes are skipped, because xmlschema would take minutes
     for a malicious one.
@@ -116,7 +116,7 @@ def _finding(error: Any, kind: Kind) -> Finding:
 
 
 def _attribute(node: etree._Element, name: str, kind: Kind) -> str | None:
-    """Return the attribute that a fault refers to; None if it refers to the text."""
+    """Return the attribute that a schema error refers to, or None if it refers to text."""
     element_type = vocabulary(kind).type_at(path_of(node))
     if element_type is None:
         return None
@@ -135,7 +135,10 @@ def _attribute(node: etree._Element, name: str, kind: Kind) -> str | None:
 def _faults_beyond_schema(
     tree: etree._Element, kind: Kind, limits: Limits, attachments_apart: bool | None
 ) -> Iterator[EnvelopeError]:
-    """Yield the faults that a schema cannot find; if reading fails, only that error."""
+    """Yield the errors that an XML schema cannot detect.
+
+    If the envelope cannot be read, its error ends the checks.
+    """
     if kind is Kind.DOCUMENT:
         for header in tree.iter(Q + "MessageHeader"):
             yield from cardinality.faults(header, cardinality.MESSAGE_HEADER)
@@ -146,8 +149,8 @@ def _faults_beyond_schema(
     except EnvelopeError as error:
         yield error
         return
-    apart = rules.is_manifest_signed(tree) if attachments_apart is None else attachments_apart
-    yield from rules.faults(tree, envelope, limits, attachments_apart=apart)
+    detached = rules.is_manifest_signed(tree) if attachments_apart is None else attachments_apart
+    yield from rules.faults(tree, envelope, limits, attachments_apart=detached)
 
 
 def _line(refusal: Refusal) -> int:

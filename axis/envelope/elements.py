@@ -18,7 +18,7 @@ Q: Final = f"{{{EDXML}}}"
 
 
 class Form(Protocol):
-    """Converts a text, which is never empty, into a value."""
+    """A callable that converts the non-empty text of an XML element into a value."""
 
     def __call__(self, text: str, element: etree._Element, /) -> object: ...
 
@@ -29,14 +29,14 @@ _FLAGS: Final = {"0": False, "false": False, "1": True, "true": True}
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """The fields of an element, by the tags of its children."""
+    """A mapping from the child tags of an XML element to field names and converters."""
 
     by_tag: Mapping[str, tuple[str, Form | None]]
     required: tuple[tuple[str, str], ...]  #: name of the field, local name of the element
 
 
 def table(names: Fields, *, required: str = "", forms: Mapping[str, Form] | None = None) -> Table:
-    """Make a table of fields: which are required, and which are converted from text."""
+    """Build a field mapping for an XML element, with its required fields and converters."""
     known = forms or {}
     return Table(
         by_tag={Q + name: (field, known.get(name)) for name, field in names.items()},
@@ -45,7 +45,7 @@ def table(names: Fields, *, required: str = "", forms: Mapping[str, Form] | None
 
 
 def read_fields(element: etree._Element, known: Table) -> dict[str, Any]:
-    """Return the fields of an element; empty ones are omitted.
+    """Read the children of an XML element into a dict of fields, omitting empty children.
 
     Raises:
         EnvelopeError: a field is repeated, a required one is missing, or a value is invalid.
@@ -75,7 +75,7 @@ def children_of(element: etree._Element) -> dict[str, etree._Element]:
     """Return the children of an element by tag.
 
     Raises:
-        EnvelopeError: ``schema.repeated-element``: two have the same tag.
+        EnvelopeError: ``schema.repeated-element``: two children have the same tag.
     """
     children = {child.tag: child for child in element}
     if len(children) != len(element):
@@ -88,10 +88,10 @@ def children_of(element: etree._Element) -> dict[str, etree._Element]:
 
 
 def child_of(element: etree._Element, name: str) -> etree._Element:
-    """Return the child with this local name.
+    """Return the required child element with the given local name.
 
     Raises:
-        EnvelopeError: ``schema.missing-element``: there is none.
+        EnvelopeError: ``schema.missing-element``: there is no such child.
     """
     child = first(element, Q + name)
     if child is None:
@@ -102,7 +102,10 @@ def child_of(element: etree._Element, name: str) -> etree._Element:
 
 
 def first(element: etree._Element, tag: str) -> etree._Element | None:
-    """Return the first child with this tag; a loop is three times as fast as lxml's search."""
+    """Return the first child element with the given tag, or None.
+
+    A loop is three times as fast as lxml's search.
+    """
     for child in element:
         if child.tag == tag:
             return child
@@ -110,12 +113,12 @@ def first(element: etree._Element, tag: str) -> etree._Element | None:
 
 
 def all_of(element: etree._Element, tag: str) -> list[etree._Element]:
-    """Return the children with this tag."""
+    """Return all child elements with the given tag."""
     return [child for child in element if child.tag == tag]
 
 
 def text_of(element: etree._Element | None) -> str | None:
-    """Return the stripped text of an element; None if there is none."""
+    """Return the stripped text of an element, or None if it is missing or empty."""
     if element is None:
         return None
     return (element.text or "").strip(_WHITE_SPACE) or None
@@ -125,7 +128,7 @@ def filled(element: etree._Element) -> str:
     """Return the text of an element that must not be empty.
 
     Raises:
-        EnvelopeError: ``schema.missing-element``: it is empty.
+        EnvelopeError: ``schema.missing-element``: the element is empty.
     """
     text = text_of(element)
     if text is None:
@@ -136,7 +139,7 @@ def filled(element: etree._Element) -> str:
 
 
 def lines_of(element: etree._Element | None, name: str) -> tuple[str, ...]:
-    """Return the non-empty texts of the children with this local name."""
+    """Return the non-empty texts of the child elements with the given local name."""
     if element is None:
         return ()
     tag = Q + name
@@ -146,14 +149,14 @@ def lines_of(element: etree._Element | None, name: str) -> tuple[str, ...]:
 
 
 def number(text: str, element: etree._Element) -> int:
-    """Read a whole number of at most nine digits."""
+    """Parse a non-negative integer of at most nine digits."""
     if not (text.isascii() and text.isdigit() and len(text) <= 9):
         raise invalid(text, element, "0 … 999999999")
     return int(text)
 
 
 def flag(text: str, element: etree._Element) -> bool:
-    """Read 0 or 1, true or false."""
+    """Parse ``0``, ``1``, ``true`` or ``false`` as a boolean."""
     value = _FLAGS.get(text.lower())
     if value is None:
         raise invalid(text, element, "0 | 1")
@@ -161,7 +164,7 @@ def flag(text: str, element: etree._Element) -> bool:
 
 
 def written_date(text: str, element: etree._Element) -> WrittenDate:
-    """Read a date; the day need not exist."""
+    """Parse an element's text as a date, accepting days that are not in the calendar."""
     written = parse_date(text)
     if written is None:
         raise invalid(text, element, "yyyy/MM/dd")
@@ -169,7 +172,7 @@ def written_date(text: str, element: etree._Element) -> WrittenDate:
 
 
 def written_time(text: str, element: etree._Element) -> WrittenTime:
-    """Read a point in time; the day need not exist."""
+    """Parse an element's text as a timestamp, accepting days that are not in the calendar."""
     written = parse_time(text)
     if written is None:
         raise invalid(text, element, "yyyy/MM/dd HH:mm:ss")

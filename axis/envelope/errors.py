@@ -1,4 +1,4 @@
-"""Errors of edXML packages: the bytes, the schema, the rules, and text that cannot be written.
+"""Errors for edXML packages that are malformed, invalid or cannot be written.
 
 Every error states ``rule`` (the source of the requirement), ``expected`` and ``got``; the last two
 use notations that need no translation. It has a position wherever possible.
@@ -10,9 +10,9 @@ from axis.errors import AxisError
 
 
 class EnvelopeError(AxisError):
-    """An error in a package: these bytes can never pass."""
+    """A permanent error in a package's content; resending the same bytes will fail again."""
 
-    document_id: str | None = None  #: of the package, if it could be read in spite of the error
+    document_id: str | None = None  #: the package's DocumentId, if it could be read
 
 
 class NotBase64Error(EnvelopeError):
@@ -22,6 +22,6 @@ class NotBase64Error(EnvelopeError):
 
 
 class TypeUnknownError(EnvelopeError):
-    """The axis does not carry this message type, or not this version of it."""
+    """The axis does not support the package's message type or its version."""
 
     code = "type.unknown"

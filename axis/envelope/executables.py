@@ -6,7 +6,7 @@ import re
 import unicodedata
 from typing import Final
 
-HEAD_BYTES: Final = 1024  #: how much of a file is needed to recognise its format
+HEAD_BYTES: Final = 1024  #: number of leading bytes needed to recognise a file's format
 
 _EXTENSIONS: Final = frozenset(
     {
@@ -60,7 +60,7 @@ def find_extension(name: str) -> str:
 
 
 def describe_executable(name: str | None, head: bytes) -> str | None:
-    """Return what makes a file executable, such as ``.exe`` or ``ELF program``, or None.
+    """Return why a file counts as executable, such as ``.exe`` or ``ELF program``, or None.
 
     Args:
         name: the file's name, if it has one.

@@ -1,7 +1,7 @@
 """Make a safe file name from the name of an attachment.
 
-The name in a package is for people and must never be used as a path. To save attachments as files,
-use the result of :func:`file_name` in a folder of your own choice. Pure.
+The name in a package is for display only and must never be used as a path. To save attachments as
+files, use the result of :func:`file_name` in a folder of your own choice.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import re
 import unicodedata
 from typing import Final
 
-MOST_BYTES: Final = 150  #: most bytes of the name in UTF-8, including its extension
+MOST_BYTES: Final = 150  #: maximum length of the name in UTF-8, including its extension
 
 _STRANGE: Final = re.compile(
     r'[\x00-\x1f\x7f-\x9f/\\:*?"<>|\u2028\u2029\u202a-\u202e\u2066-\u2069]'
@@ -19,9 +19,10 @@ _DEVICES: Final = re.compile(r"(?i)(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)")
 
 
 def file_name(name: str | None, number: int) -> str:
-    """Return a name that is a single path component on every system, made unique by ``number``.
+    """Return a file name that is safe on every platform, made unique by ``number``.
 
-    Separators, control and direction characters become ``_``; it never begins with a dot.
+    The result is a single path component that never begins with a dot. Separators, control
+    characters and direction characters become ``_``.
     """
     plain = unicodedata.normalize("NFC", name or "").encode("utf-8", "replace").decode()
     plain = _STRANGE.sub("_", plain).strip(" .")

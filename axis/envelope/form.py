@@ -52,16 +52,16 @@ _BUSINESS: Final = {
     "update": BusinessType.UPDATE,
     "replace": BusinessType.REPLACE,
 }
-#: As in the standard's own samples.
+#: The default reason for a new document, as in the standard's samples.
 _NEW_REASON: Final = "Văn bản điện tử mới"
 
 
 class _Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A part of a form; unknown keys are refused."""
+    """The base class of form sections, which rejects unknown keys."""
 
 
 class OfficeForm(_Part, frozen=True):
-    """An office: its code, and optionally more about it."""
+    """An office in a package form, with its code and optional details."""
 
     organ_id: str
     organization_in_charge: str | None = None
@@ -74,7 +74,7 @@ class OfficeForm(_Part, frozen=True):
 
 
 class AboutForm(_Part, frozen=True):
-    """An earlier document that the package answers or concerns."""
+    """A reference to an earlier document that the package responds to or concerns."""
 
     organ_id: str | None = None
     code: str | None = None
@@ -90,7 +90,7 @@ class ReplacementForm(_Part, frozen=True):
 
 
 class StaffForm(_Part, frozen=True):
-    """The official who sends the package."""
+    """The contact details of the official who sends the package."""
 
     department: str | None = None
     staff: str | None = None
@@ -99,7 +99,10 @@ class StaffForm(_Part, frozen=True):
 
 
 class Form(_Part, frozen=True):
-    """All that a new package can contain. An office is a code or a table with ``organ_id``."""
+    """A form that describes the content of a new package.
+
+    An office is given as a code, or as a table with ``organ_id``.
+    """
 
     sender: OfficeForm | str
     type: Literal["new", "recall", "update", "replace", "status"] = "new"
@@ -135,15 +138,15 @@ class Form(_Part, frozen=True):
     staff: StaffForm | None = None
 
 
-#: Keys whose values are codes of offices; several may stand in one text.
+#: Keys whose values are office codes. One string may contain several codes.
 _CODES: Final = ("recipients", "added", "removed")
-#: What people write around a code: ``- H41.``, ``UBND xã Mẫu (H41.2)``.
+#: Text that users type around a code: ``- H41.``, ``UBND xã Mẫu (H41.2)``.
 _AROUND_CODE: Final = re.compile(r"[-–•*\s]*(?:[^()]*\((?=\S*\d)(\S+)\)|(.*?))[\s.]*")
-#: What stands before a number, in ``12 / BC - UBND``, and in ``12/2025/NQ-HĐND``.
+#: Patterns for the prefix ``Số:``, for ``12 / BC - UBND`` and for ``12/2025/NQ-HĐND``.
 _BEFORE_NUMBER: Final = re.compile(r"\s*(?:số\s*:?)?\s*", re.IGNORECASE)
 _SPACED_SIGN: Final = re.compile(r"\s*([-/–])\s*")
 _WITH_NOTATION: Final = re.compile(r"(\w+(?:/\d{4})?)/(\D.*)")
-#: A question mark inside a word: a program could not save the letter.
+#: A question mark inside a word, left by a program that could not encode a character.
 _LOST: Final = re.compile(r"[^\W\d_]\?+[^\W\d_]")
 
 
@@ -154,7 +157,7 @@ def parse_form(
     source: str,
     defaults: Mapping[str, object] | None = None,
 ) -> Form:
-    """Parse a form, JSON if it begins with a brace, else TOML.
+    """Parse a package form as JSON if it begins with a brace, or otherwise as TOML.
 
     Args:
         text: the content of the form.
@@ -190,7 +193,7 @@ def parse_form(
 
 
 def _split_codes(offices: Sequence[OfficeForm | str]) -> list[OfficeForm | str]:
-    """Return the codes one by one, where several stand in one text, and each once."""
+    """Split strings that contain several office codes, and remove duplicate codes."""
     found: list[OfficeForm | str] = []
     for office in offices:
         if isinstance(office, OfficeForm):
@@ -206,11 +209,11 @@ def _split_codes(offices: Sequence[OfficeForm | str]) -> list[OfficeForm | str]:
 
 
 def _number(form: Form) -> tuple[str | None, str | None]:
-    """Return number and notation, which people also write as one: ``Số: 12/BC-UBND``."""
+    """Return a document's number and notation, splitting text such as ``Số: 12/BC-UBND``."""
     notation = _SPACED_SIGN.sub(r"\1", form.notation or "").strip(" /")
     number = _BEFORE_NUMBER.sub("", _SPACED_SIGN.sub(r"\1", form.number or ""), count=1).strip(" /")
     whole = _BEFORE_NUMBER.sub("", notation, count=1)
-    if not number and whole[:1].isdigit():  # both stand in the second line
+    if not number and whole[:1].isdigit():  # both were entered as the notation
         number, notation = whole, ""
     if notation:
         return number.removesuffix(f"/{notation}"), notation
@@ -240,7 +243,7 @@ def compose(
 
     Raises:
         EnvelopeError: ``envelope.form-invalid``: a key that this type of package needs is missing,
-            or no valid date or status.
+            or a date or status is invalid.
     """
     sender = _office(form.sender)
     name = sender.organ_name or sender_name or sender.organ_id
@@ -369,7 +372,7 @@ def _about(written: AboutForm) -> ResponseFor:
 
 
 def _staff(form: Form) -> StaffInfo:
-    """Return the official, who may be empty; existing receivers require the element."""
+    """Return the ``StaffInfo`` of a form, even if empty, because receivers require it."""
     return StaffInfo(**msgspec.structs.asdict(form.staff or StaffForm()))
 
 

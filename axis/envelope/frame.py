@@ -1,4 +1,4 @@
-"""Read the frame around the payload of a message: attachments and signature."""
+"""Read the parts of a message that surround its payload: attachments and signature."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from axis.envelope.skeleton import Skeleton
 
 @dataclass(frozen=True, slots=True)
 class Frame:
-    """The frame around a payload: the attachments, and the kind of signature."""
+    """The manifest, attachments and signature kind that accompany a message's payload."""
 
     manifest: tuple[ManifestReference, ...]
     attachments: tuple[Attachment, ...]
@@ -22,7 +22,7 @@ class Frame:
 
 
 def read_frame(tree: etree._Element, skeleton: Skeleton | None = None) -> Frame:
-    """Read the frame around the payload of a message of another type than edXML's own.
+    """Read the manifest, attachments and signature kind of a custom-type message.
 
     Raises:
         EnvelopeError: as :func:`read`.

@@ -1,10 +1,10 @@
-"""Insert separately sent attachments into a package without changing anything that is signed.
+"""Insert detached attachments into a package without invalidating its signature.
 
-In the manifest shape the signature covers ``edXMLEnvelope`` and, by digest, the decoded bytes of
-each attachment; of ``AttachmentEncoded``, which stands beside the envelope, it covers nothing else.
-So attachments can be inserted there afterwards: the bytes of the envelope stay the same, and the
-signature is valid in both forms. This is for receivers whose API supports complete packages only.
-Pure.
+In the manifest shape, the signature covers ``edXMLEnvelope`` and, by digest, the decoded bytes of
+each attachment. It covers nothing else of ``AttachmentEncoded``, which is a sibling of the
+envelope. Attachments can therefore be inserted there afterwards. The bytes of the envelope stay the
+same, and the signature is valid in both forms. This is for receivers whose API supports complete
+packages only.
 """
 
 from __future__ import annotations
@@ -48,8 +48,8 @@ class _Reading:
     depth: int = 0
     in_manifest: bool = False
     started: int | None = None  #: where AttachmentEncoded begins
-    ended: int | None = None  #: … and its end tag
-    passed: int | None = None  #: … and what comes after it
+    ended: int | None = None  #: where its end tag begins
+    passed: int | None = None  #: where the content after it begins
     root_ended: int = 0
     text: list[str] | None = None
     names: dict[str, str] = field(default_factory=dict)
@@ -89,30 +89,30 @@ class _Reading:
 
 
 def seam_of(pieces: Iterable[bytes]) -> Seam:
-    """Find the position for attachments in an accepted package, read in pieces.
+    """Find where attachments can be inserted into an accepted package, given in chunks.
 
     The position is before the end of ``AttachmentEncoded``, which is added if missing or empty.
     """
     parser = ParserCreate(namespace_separator=" ")
-    reading = _Reading(parser)
-    parser.StartElementHandler = reading.start
-    parser.EndElementHandler = reading.end
-    parser.CharacterDataHandler = reading.characters
+    state = _Reading(parser)
+    parser.StartElementHandler = state.start
+    parser.EndElementHandler = state.end
+    parser.CharacterDataHandler = state.characters
     for piece in pieces:
         parser.Parse(piece, False)
     parser.Parse(b"", True)
-    if reading.started is None or reading.ended is None or reading.passed is None:
-        at = reading.root_ended
-        return Seam(start=at, end=at, before=_OPEN, after=_CLOSE, names=reading.names)
-    if reading.ended < reading.passed:
-        return Seam(start=reading.ended, end=reading.ended, names=reading.names)
+    if state.started is None or state.ended is None or state.passed is None:
+        at = state.root_ended
+        return Seam(start=at, end=at, before=_OPEN, after=_CLOSE, names=state.names)
+    if state.ended < state.passed:
+        return Seam(start=state.ended, end=state.ended, names=state.names)
     # <AttachmentEncoded/>: expat reports its end at the offset after the element.
     return Seam(
-        start=reading.started,
-        end=reading.ended,
+        start=state.started,
+        end=state.ended,
         before=_OPEN,
         after=_CLOSE,
-        names=reading.names,
+        names=state.names,
     )
 
 
@@ -120,8 +120,8 @@ def head_of(seam: Seam, content_id: str, name: str | None, content_type: str | N
     """Return the markup before the Base64 text of an attachment."""
     lines = [("ContentId", seam.names.get(content_id, content_id)), ("AttachmentName", name)]
     lines.append(("ContentType", content_type))
-    said = "".join(f"<{tag}>{escape(text)}</{tag}>" for tag, text in lines if text is not None)
-    return f'<Attachment xmlns="{QCVN}">{said}<ContentTransferEncoded>'.encode()
+    elements = "".join(f"<{tag}>{escape(text)}</{tag}>" for tag, text in lines if text is not None)
+    return f'<Attachment xmlns="{QCVN}">{elements}<ContentTransferEncoded>'.encode()
 
 
 def tail() -> bytes:
@@ -135,12 +135,12 @@ def most_bytes(size_bytes: int, attachments: Iterable[int]) -> int:
 
 
 def encoded_bytes(size_bytes: int) -> int:
-    """Return the length of the Base64 text of this many bytes, without line breaks."""
+    """Return the length of the Base64 encoding of ``size_bytes``, without line breaks."""
     return 4 * ((size_bytes + 2) // 3)
 
 
 def encode_pieces(pieces: Iterable[bytes]) -> Iterator[bytes]:
-    """Yield the Base64 text of bytes given in pieces."""
+    """Encode a stream of byte chunks as Base64."""
     left = b""
     for piece in pieces:
         data = left + piece

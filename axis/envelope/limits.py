@@ -1,4 +1,7 @@
-"""The limits of a package; the manual's page of limits is generated from :class:`Limits`."""
+"""Define the size and complexity limits of a package.
+
+The manual's page of limits is generated from :class:`Limits`.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,10 @@ def _limit(number: int, en: str, vi: str, code: str) -> int:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Limits:
-    """What one package may cost; a value equal to the limit passes, one more is refused."""
+    """The maximum sizes and counts that are allowed in one package.
+
+    A value equal to the limit is accepted, and a larger value is refused.
+    """
 
     package_bytes: int = _limit(
         64 * 1024 * 1024,

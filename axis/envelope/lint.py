@@ -1,4 +1,4 @@
-"""Warn about valid content that is known to cause problems in other systems; refuses nothing.
+"""Warn about valid package content that is known to cause problems in other systems.
 
 The checks of attachments are in :mod:`axis.envelope.lint_attachments`.
 """
@@ -41,13 +41,13 @@ _REASONED: Final = frozenset(
 
 
 def lint(body: bytes, limits: Limits = DEFAULT) -> list[Remark]:
-    """Return the warnings about a package, by line.
+    """Return the lint warnings for a package, sorted by line.
 
     Raises:
         EnvelopeError: the package is invalid.
     """
     package = parse(body, limits)
-    remarks = [remark for look in LOOKS for remark in look(body, package)]
+    remarks = [remark for check in LOOKS for remark in check(body, package)]
     return sorted(remarks, key=lambda remark: (remark.place.line or 0) if remark.place else 0)
 
 
@@ -109,10 +109,10 @@ def _dates(body: bytes, package: ParsedPackage) -> Iterator[Remark]:
             yield remark("lint.date-impossible", element, got=day.raw)
     for element in package.tree.iter(Q + "Timestamp"):
         text = text_of(element)
-        instant = parse_time(text) if text else None
-        if instant is not None and not instant.is_standard:
-            code = "lint.date-impossible" if instant.at is None else "lint.date-form"
-            yield remark(code, element, got=instant.raw, expected="yyyy/MM/dd HH:mm:ss")
+        timestamp = parse_time(text) if text else None
+        if timestamp is not None and not timestamp.is_standard:
+            code = "lint.date-impossible" if timestamp.at is None else "lint.date-form"
+            yield remark(code, element, got=timestamp.raw, expected="yyyy/MM/dd HH:mm:ss")
 
 
 def _document(body: bytes, package: ParsedPackage) -> Iterator[Remark]:
@@ -133,10 +133,10 @@ def _document(body: bytes, package: ParsedPackage) -> Iterator[Remark]:
         if envelope.document_id != stated:
             got = envelope.document_id
             yield remark("lint.document-id-differs", at, got=got, expected=stated)
-    for answer, element in zip(
+    for response, element in zip(
         envelope.response_for, header.iterchildren(Q + "ResponseFor"), strict=True
     ):
-        if answer.is_empty:
+        if response.is_empty:
             yield remark("lint.response-for-empty", element)
     if envelope.steering_type == 3:
         yield remark("lint.steering-type", header.find(Q + "SteeringType"), got=3)
@@ -200,7 +200,7 @@ def _text(element: etree._Element, name: str) -> str:
     return text_of(element.find(Q + name)) or ""
 
 
-#: All checks.
+#: All lint checks.
 LOOKS: Final[tuple[Callable[[bytes, ParsedPackage], Iterator[Remark]], ...]] = (
     _bytes,
     _codes,

@@ -76,6 +76,6 @@ def _inside(package: ParsedPackage, envelope: DocumentEnvelope) -> Iterator[Rema
 
 
 def _contradict(declared: str, detected: str | None) -> bool:
-    """Return whether the declared type contradicts the first bytes."""
+    """Return whether an attachment's declared content type contradicts the detected type."""
     sure = {"application/zip", _PDF[1]}
     return declared != detected and (declared in sure or detected == _PDF[1])

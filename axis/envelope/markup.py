@@ -37,7 +37,7 @@ _XML_DECLARATION: Final = re.compile(rb"(?:\xef\xbb\xbf)?<\?xml[ \t\r\n]")
 
 
 def attachment_texts(body: bytes, most: int) -> Ranges:
-    """Find the text of each attachment, assuming that there is no CDATA.
+    """Find the byte range of each attachment's text, assuming that there is no CDATA.
 
     Only the first ``most`` candidates are checked; text that is not found counts as envelope.
     """
@@ -74,7 +74,7 @@ def sections(body: bytes, most: int) -> tuple[Ranges, Ranges]:
 
 
 def without(body: bytes, ranges: Ranges) -> bytes:
-    """Return a package without the bytes in these ranges."""
+    """Return the bytes of a package with the given byte ranges removed."""
     pieces: list[bytes] = []
     at = 0
     for start, end in ranges:
@@ -85,7 +85,10 @@ def without(body: bytes, ranges: Ranges) -> bytes:
 
 
 class _Search:
-    """One pass over a package in linear time: every byte is searched a fixed number of times."""
+    """A linear-time scanner that locates attachments and CDATA sections in a package.
+
+    Every byte is searched a fixed number of times.
+    """
 
     def __init__(self, body: bytes, most: int) -> None:
         self.body = body
@@ -186,7 +189,7 @@ class _Search:
 
 
 def _start_of_text(body: bytes, at: int) -> int | None:
-    """Return where the text begins if ``at`` is in the start tag of an attachment's text."""
+    """Return the offset of an attachment's text, given an offset inside its start tag."""
     tag = body.rfind(b"<", max(0, at - _LONGEST_START), at)
     match = _ENCODED_TAG.match(body, tag) if tag >= 0 else None
     return match.end() if match else None

@@ -1,4 +1,4 @@
-"""The value type for messages of other types than edXML's own."""
+"""The value type for messages of custom types, which edXML itself does not define."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _VIETNAM: Final = timedelta(hours=7)  # Vietnam has no summer time
 
 
 class Message(msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="said", tag="message"):
-    """A message of another type than edXML's own, read by the rules of its type."""
+    """A message of a custom type, such as a dossier, parsed by the rules of that type."""
 
     is_status: ClassVar[bool] = False
     is_change: ClassVar[bool] = False
@@ -31,10 +31,10 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="sa
     recipients: tuple[Organization, ...]  #: at least one, in the order written
     document_id: DocumentId
     content_sha256: bytes  #: SHA-256 of the canonical payload (32 bytes), without signature
-    sign: str | None = None  #: the number that people refer to it by
+    sign: str | None = None  #: the human-readable reference number
     title: str | None = None  #: the subject
     priority: int = 0  #: 0 normal … 4 express at a set hour
-    due_at: datetime | None = None  #: the instant at which it is due
+    due_at: datetime | None = None  #: the time at which it is due
     step: str | None = None  #: its step within the business case, such as ``submission``
     answers: frozenset[str] = frozenset()  #: the ids of messages and documents that it answers
     #: (type, key) of the business cases that it belongs to
@@ -48,7 +48,7 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="sa
 
     @property
     def does(self) -> str:
-        """Its action, as named in policies: the type."""
+        """The message's action as named in sending policies, which is ``type=NAME``."""
         return f"type={self.type}"
 
     @property
@@ -58,10 +58,10 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="sa
 
     @property
     def named(self) -> str:
-        """The id under which the database stores it."""
+        """The document id under which the message is stored in the database."""
         return self.document_id
 
     @property
     def due_on(self) -> date | None:
-        """The day in Vietnam on which it is due."""
+        """The message's due date in Vietnamese time."""
         return None if self.due_at is None else (self.due_at + _VIETNAM).date()

@@ -1,4 +1,4 @@
-"""Parse a package in one call: prescan, tree, schema, reader, rules."""
+"""Parse a package by running the prescan, XML parser, schema, reader and rule checks."""
 
 from __future__ import annotations
 
@@ -20,26 +20,29 @@ from axis.envelope.values import Envelope, Message
 from axis.envelope.vocabulary import Kind
 
 T = TypeVar("T")
-#: Work that pauses between its steps, so that a caller can do each step for many packages in turn.
+#: A generator that yields between steps, so that a caller can interleave many packages.
 Steps = Generator[None, None, T]
 
 
 class ParsedPackage(msgspec.Struct, frozen=True):
-    """A valid package; whether it can be trusted is checked by :mod:`axis.trust`."""
+    """A parsed and valid package whose signature has not been verified.
 
-    tree: etree._Element  #: of the package; where it was read lean, of its skeleton
+    :mod:`axis.trust` checks whether it can be trusted.
+    """
+
+    tree: etree._Element  #: the package's XML tree, or its skeleton's if parsed ``lean``
     envelope: Envelope
     scan: Scan
-    #: if parsed ``lean``, the texts that the marks in the tree stand for
+    #: if parsed ``lean``, the attachment texts that the placeholders in the tree refer to
     skeleton: Skeleton | None = None
 
 
 class Types(Protocol):
-    """The interface that reads messages of other types than edXML's own."""
+    """The interface for reading messages of custom types, which edXML does not define."""
 
     @property
     def digest(self) -> bytes:
-        """Digest of everything that reading depends on; equal digests mean equal results."""
+        """A digest of all type definitions; equal digests guarantee equal parsing results."""
 
     def read(
         self, tree: etree._Element, skeleton: Skeleton | None, scan: Scan, limits: Limits
@@ -52,14 +55,14 @@ class Types(Protocol):
 
 
 class NoTypes:
-    """Supports edXML's own types only."""
+    """A message type reader that supports only the built-in edXML types."""
 
     digest = b""
 
     def read(
         self, tree: etree._Element, skeleton: Skeleton | None, scan: Scan, limits: Limits
     ) -> Message:
-        """Refuse every payload.
+        """Reject every custom payload as an unknown message type.
 
         Raises:
             TypeUnknownError: always.
@@ -100,7 +103,7 @@ def parse(
 
 
 def finish(steps: Steps[T]) -> T:
-    """Do all steps; return their result."""
+    """Run a step generator to completion and return its result."""
     while True:
         try:
             next(steps)
@@ -117,7 +120,7 @@ def parse_steps(
     lean: bool = False,
     types: Types = EDXML_ONLY,
 ) -> Steps[ParsedPackage]:
-    """Parse a package like :func:`parse`, with a pause after each step."""
+    """Parse a package like :func:`parse`, as a generator that yields after each step."""
     # 1. Enforce the limits before any tree is built.
     scan = prescan(body, limits)
     yield
@@ -137,8 +140,8 @@ def parse_steps(
             envelope = read(tree, skeleton)
         yield
         # 5. Check the rules that a schema cannot express.
-        apart = rules.is_manifest_signed(tree) if attachments_apart is None else attachments_apart
-        rules.check(tree, envelope, limits, attachments_apart=apart)
+        detached = rules.is_manifest_signed(tree) if attachments_apart is None else attachments_apart
+        rules.check(tree, envelope, limits, attachments_apart=detached)
     except EnvelopeError as error:
         written = tree.findtext(f"{Q}edXMLEnvelope/{Q}edXMLHeader/{Q}MessageHeader/{Q}DocumentId")
         error.document_id = (written or "").strip()[:255] or None

@@ -22,14 +22,14 @@ from axis.errors import Place
 
 
 class Scan(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """The result of the prescan; all values are within the limits."""
+    """The sizes and counts of a package that passed the prescan's limit checks."""
 
     size_bytes: int
     envelope_bytes: int  #: bytes without the text of attachments
     elements: int
     depth: int  #: upper bound of the depth
-    attributes: int  #: at least as many as there are
-    namespace_declarations: int  #: at least as many as there are
+    attributes: int  #: upper bound of the number of attributes
+    namespace_declarations: int  #: upper bound of the number of declarations
     id_attributes: int  #: upper bound of attributes with the local name ``id``, in any letter case
     #: byte ranges of the attachments' texts, between the tags
     attachment_texts: tuple[tuple[int, int], ...]
@@ -47,14 +47,14 @@ _FOREIGN: Final = (
     (b"7z\xbc\xaf\x27\x1c", "7-Zip"),
 )
 
-_OLE: Final = r"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"  #: old Office files, and mails of Outlook
+_OLE: Final = r"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"  # old Office files and Outlook messages
 
 _OUTLOOK: Final = re.escape("__substg1.0_".encode("utf-16-le").decode())
 
-#: Parts of documents that are ZIP files.
+#: Member names that identify a ZIP file as an office document.
 _OFFICE: Final = r"\[Content_Types\]\.xml|mimetypeapplication/vnd|word/|xl/|ppt/"
 
-#: What people take for a package: how it begins, the code, the text about it, and its name.
+#: Files that users mistake for a package: leading bytes, error code, message key and name.
 _OTHER_FILES: Final = tuple(
     (re.compile(rf"(?:\xef\xbb\xbf)?\s*(?:{start})".encode("latin-1")), code, problem, name)
     for start, code, problem, name in (
@@ -98,10 +98,10 @@ def prescan(body: bytes, limits: Limits = DEFAULT) -> Scan:
             return scan
     # CDATA, forbidden markup, or too large: locate attachments and sections exactly
     texts, hidden = markup.sections(body, limits.envelope_bytes)
-    beside = len(body) - sum(end - start for start, end in texts)
-    if beside > limits.envelope_bytes:
+    envelope_bytes = len(body) - sum(end - start for start, end in texts)
+    if envelope_bytes > limits.envelope_bytes:
         raise EnvelopeError(
-            "envelope.part-too-large", expected=f"≤ {limits.envelope_bytes}", got=beside
+            "envelope.part-too-large", expected=f"≤ {limits.envelope_bytes}", got=envelope_bytes
         )
     tags = markup.without(body, hidden)
     return _bounds(tags, len(body), texts, limits) or _count_exactly(body, texts, limits)
@@ -109,7 +109,8 @@ def prescan(body: bytes, limits: Limits = DEFAULT) -> Scan:
 
 def _refuse_what_is_not_xml(body: bytes) -> None:
     head = body[:4]
-    if not head.strip(b" \t\r\n\0") and not body.strip(b" \t\r\n\0"):  # zeros: a cut copy
+    # only zeros: an incomplete copy
+    if not head.strip(b" \t\r\n\0") and not body.strip(b" \t\r\n\0"):
         raise EnvelopeError("envelope.empty", expected="edXML", got=len(body))
     for start, code, problem, name in _OTHER_FILES:
         if start.match(body):
@@ -129,7 +130,9 @@ def _refuse_what_is_not_xml(body: bytes) -> None:
 
 
 def _bounds(tags: bytes, size: int, texts: Ranges, limits: Limits) -> Scan | None:
-    """Count the elements and compute upper bounds for the rest; None if a bound exceeds a limit.
+    """Count a package's elements and estimate upper bounds for its other limits.
+
+    Returns None if a bound exceeds a limit.
 
     Without CDATA, comments and processing instructions, each ``<`` in well-formed XML opens a tag,
     and the next byte distinguishes start tags from end tags.

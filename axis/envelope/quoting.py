@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
-SHOWN: Final = 80  #: most characters that are quoted
+SHOWN: Final = 80  #: maximum number of characters that are quoted
 
 
 def shown(text: str, most: int = SHOWN) -> str:
-    """Return the beginning of a text on one line, with invisible characters as code points.
+    """Truncate untrusted text for display, writing unprintable characters as code points.
 
     Otherwise line breaks, control characters and changes of the writing direction would let a
     package forge the message.

@@ -1,4 +1,4 @@
-"""Read the values of a validated package; each attachment is decoded and hashed once.
+"""Read the values of a validated package, decoding and hashing each attachment once.
 
 The reader relies on the schema for the format of values, but is safe without it: for any tree it
 returns values or raises an :class:`EnvelopeError`.
@@ -125,11 +125,11 @@ _HEAD_BYTES: Final = len(_ZIP)
 
 
 def read(tree: etree._Element, skeleton: Skeleton | None = None) -> Envelope:
-    """Return the envelope of a package.
+    """Read the envelope values from the XML tree of a package.
 
     Args:
         tree: the package, or its skeleton.
-        skeleton: if ``tree`` is a skeleton, the texts that its marks stand for.
+        skeleton: if ``tree`` is a skeleton, the attachment texts that its placeholders refer to.
 
     Raises:
         EnvelopeError: an element is missing or repeated, a value is invalid, or an attachment is
@@ -152,7 +152,7 @@ def is_status(message: etree._Element) -> bool:
 
 
 def attachment_bytes(tree: etree._Element, content_id: str) -> Iterator[bytes]:
-    """Yield the decoded bytes of one inline attachment in pieces of at most 768 KiB.
+    """Yield the decoded bytes of one inline attachment in chunks of at most 768 KiB.
 
     Raises:
         EnvelopeError: ``attachment.missing``: the package has no such attachment.
@@ -170,7 +170,7 @@ def attachment_bytes(tree: etree._Element, content_id: str) -> Iterator[bytes]:
 def inline_contents(
     attachments: Sequence[Attachment], tree: etree._Element, skeleton: Skeleton | None
 ) -> Iterator[tuple[bytes, Callable[[], Iterator[bytes]]]]:
-    """Yield for each inline attachment its first bytes, and a function that decodes all of it."""
+    """Yield each inline attachment's first bytes and a function that decodes its content."""
     if skeleton is not None and skeleton.holds(attachment.sha256 for attachment in attachments):
         for place in range(len(skeleton)):
             yield skeleton.content(place).head, partial(skeleton.decoded, place)
@@ -195,7 +195,7 @@ def normal_content_id(written: str) -> str:
     return written[4:] if written[:4].lower() == "cid:" else written
 
 
-# --- the two kinds -------------------------------------------------------------------------------
+# --- document and status envelopes ---------------------------------------------------------------
 
 
 def _document(
@@ -206,7 +206,7 @@ def _document(
     skeleton: Skeleton | None,
 ) -> DocumentEnvelope:
     recipients: list[Organization] = []
-    answers: list[ResponseFor] = []
+    responses: list[ResponseFor] = []
     once: dict[str, etree._Element] = {}
     repeated = False
     for child in message:
@@ -214,7 +214,7 @@ def _document(
         if tag == _TO:
             recipients.append(_organization(child))
         elif tag == _RESPONSE:
-            answers.append(_response_for(child))
+            responses.append(_response_for(child))
         else:
             repeated = repeated or tag in once
             once[tag] = child
@@ -240,7 +240,7 @@ def _document(
         content=text_of(once.get(Q + "Content")),
         due_date=written_date(due_text, due) if due is not None and due_text else None,
         other_info=OtherInfo() if other is None else _other_info(other),
-        response_for=tuple(answers),
+        response_for=tuple(responses),
         steering_type=(
             number(steering_text, steering) if steering is not None and steering_text else None
         ),
@@ -276,7 +276,7 @@ def _status(header: etree._Element, message: etree._Element) -> StatusEnvelope:
     )
 
 
-# --- the parts -----------------------------------------------------------------------------------
+# --- child elements ------------------------------------------------------------------------------
 
 
 def _organization(element: etree._Element) -> Organization:

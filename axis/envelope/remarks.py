@@ -1,4 +1,4 @@
-"""Warnings about valid packages that may cause problems elsewhere, in both languages."""
+"""Lint warnings about valid packages, in English and Vietnamese."""
 
 from __future__ import annotations
 
@@ -19,22 +19,22 @@ INVISIBLE: Final = re.compile("[\u00ad\u061c\u200b-\u200f\u202a-\u202e\u2060-\u2
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Remark:
-    """A warning; the package is valid all the same."""
+    """A lint warning about a package that is nevertheless valid."""
 
     code: str
     facts: Mapping[str, Fact] = field(default_factory=dict)
     place: Place | None = None
 
     def text(self, lang: Lang = "en") -> str:
-        """Return the sentence for people."""
+        """Return the warning message in the given language."""
         english, vietnamese = REMARKS[self.code]
         return (vietnamese if lang == "vi" else english).format_map(self.facts)
 
 
 def remark(code: str, at: etree._Element | None, **facts: Fact) -> Remark:
-    """Return the warning with this code about an element."""
-    told = {name: shown(fact) if isinstance(fact, str) else fact for name, fact in facts.items()}
-    return Remark(code=code, facts=told, place=None if at is None else place_of(at))
+    """Create a lint warning with the given code at the position of an element."""
+    quoted = {name: shown(fact) if isinstance(fact, str) else fact for name, fact in facts.items()}
+    return Remark(code=code, facts=quoted, place=None if at is None else place_of(at))
 
 
 #: Every warning in English and Vietnamese; ``{got}`` is the value in the package.

@@ -1,7 +1,8 @@
-"""Mend what a package was refused for, where only one repair is possible and changes no content.
+"""Repair a refused package where the fix is unambiguous and changes no content.
 
-Each repair is listed with its text before and after. DocumentId and attachments stay as they are,
-so that the axis knows the mended package as the same document. It must be signed again.
+Each repair is listed with its text before and after. The DocumentId and attachments are not
+changed, so that the axis recognises the repaired package as the same document. The repaired package
+must be signed again.
 """
 
 from __future__ import annotations
@@ -26,11 +27,11 @@ from axis.envelope.tree import EDXML, local_name, parse_tree, place_of
 from axis.errors import Place
 from axis.formats.decoding import decode
 
-#: Returns the code that an office has now, for a code and whether it is the sender's.
+#: Returns an office's current code, given a code and whether it is the sender's.
 CurrentCode = Callable[[str, bool], str]
 
 _CDATA: Final = rb"(<!\[CDATA\[.*?\]\]>)"
-#: What is refused and says nothing, by the code of the refusal.
+#: Patterns for forbidden markup that carries no content, by error code.
 _MARKUP: Final = {
     "envelope.comment": re.compile(_CDATA + rb"|<!--.*?-->", re.DOTALL),
     "envelope.processing-instruction": re.compile(
@@ -44,7 +45,7 @@ _DATES: Final = frozenset({Q + "PromulgationDate", Q + "DueDate"})
 _TIMES: Final = frozenset({Q + "Timestamp"})
 #: These identify the document or hold its attachments.
 _KEPT: Final = frozenset({Q + "DocumentId", Q + "ContentId", Q + "ContentTransferEncoded"})
-#: A date with the year at the end, and the time that programs write behind it.
+#: A date with the year at the end, optionally followed by a time.
 _SHORT_DATE: Final = re.compile(
     r"(\d{1,2})[/.\-](\d{1,2})[/.\-](\d{4})"
     r"(?:[ T]+(\d{1,2}):(\d{2})(?::(\d{2}))?\s*(AM|PM|SA|CH)?)?",
@@ -53,13 +54,13 @@ _SHORT_DATE: Final = re.compile(
 _LONG_DATE: Final = re.compile(r"(\d{4})\.?(\d{2})\.?(\d{2})", re.ASCII)
 
 
-#: How the codes of refusals begin that a repair may concern.
+#: Prefixes of the error codes that a repair may fix.
 _REPAIRABLE: Final = frozenset({"schema", "envelope", "attachment", "sender", "recipient"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Repair:
-    """One change of a package."""
+    """A single correction to a package, with the text before and after."""
 
     place: Place | None
     before: str
@@ -68,14 +69,14 @@ class Repair:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mended:
-    """A package after its repairs, with its old signature."""
+    """A repaired package, which still has its old signature, and the list of repairs."""
 
     body: bytes
     repairs: tuple[Repair, ...]
 
 
 def is_repairable(code: str) -> bool:
-    """Return whether a refusal with this code may be about something that :func:`mend` repairs."""
+    """Return whether :func:`mend` may be able to fix a refusal with this error code."""
     return code.partition(".")[0] in _REPAIRABLE
 
 
@@ -86,18 +87,18 @@ def mend(
     reason: str | None = None,
     limits: Limits = DEFAULT,
 ) -> Mended:
-    """Return a package with every safe repair; faults that need a decision remain.
+    """Apply every safe repair to a package, leaving errors that need a human decision.
 
     Args:
         body: the refused package.
-        current_code: finds the code that an office has now.
-        reason: why a document is recalled, updated or replaced, if the package does not say it.
+        current_code: returns the current code of an office.
+        reason: why a document is recalled, updated or replaced, if the package gives no reason.
         limits: the limits of a package.
 
     Raises:
-        EnvelopeError: it cannot be read, and no safe repair would change that.
+        EnvelopeError: the package cannot be parsed, and no safe repair would change that.
     """
-    # 1. Remove what keeps it from being read.
+    # 1. Remove the markup that prevents parsing.
     repairs: list[Repair] = []
     tried: set[str] = set()
     while True:
@@ -106,13 +107,13 @@ def mend(
             tree = parse_tree(body)
             break
         except EnvelopeError as error:
-            mended = None if error.code in tried else _mend_markup(body, error)
-            if mended is None or mended == body:
+            repaired = None if error.code in tried else _mend_markup(body, error)
+            if repaired is None or repaired == body:
                 raise
             tried.add(error.code)
             got = str(error.facts.get("got"))
             repairs.append(Repair(place=error.place, before=got, after=_instead(error)))
-            body = mended
+            body = repaired
     # 2. Repair the values.
     repairs += _mend_attributes(tree)
     day_first = _is_day_first(tree)
@@ -143,7 +144,7 @@ def _mend_markup(body: bytes, error: EnvelopeError) -> bytes | None:
 
 
 def _decode(body: bytes) -> str | None:
-    """Return the text of a package in the encoding that it declares or shows; never a guess."""
+    """Decode a package by its declared or evident encoding; return None rather than guess."""
     declared = _ENCODING.match(body)
     try:
         if declared and declared[1].upper() not in {b"UTF-8", b"UTF-16"}:
@@ -155,13 +156,13 @@ def _decode(body: bytes) -> str | None:
 
 
 def _instead(error: EnvelopeError) -> str:
-    """Return what stands in the place of the markup that was refused."""
+    """Return the text that replaced the refused markup."""
     kept = error.code in {"envelope.encoding", "envelope.undeclared-prefix"}
     return str(error.facts.get("expected")) if kept else ""
 
 
 def _mend_attributes(tree: etree._Element) -> Iterator[Repair]:
-    """Remove the attributes that tell a program where a schema is."""
+    """Remove ``xsi`` attributes, such as schema location hints."""
     for element in tree.iter("*"):
         for name in [name for name in element.attrib if str(name).startswith(_XSI)]:
             value = element.attrib.pop(name)
@@ -172,7 +173,7 @@ def _mend_attributes(tree: etree._Element) -> Iterator[Repair]:
 def _mend_text(
     element: etree._Element, text: str, day_first: bool | None, current_code: CurrentCode
 ) -> str:
-    """Return the text that an element should have."""
+    """Return the repaired text of an element."""
     if element.tag in _DATES or element.tag in _TIMES:
         return _mend_date(text.strip(), day_first, with_time=element.tag in _TIMES) or text
     if element.tag == Q + "OrganId":
@@ -186,7 +187,7 @@ def _mend_text(
 
 
 def _mend_date(text: str, day_first: bool | None, *, with_time: bool) -> str | None:
-    """Return a date or time in the standard's format; None if it is valid or unclear."""
+    """Convert a date or time to the edXML format; return None if it is valid or ambiguous."""
     if (parse_time(text) if with_time else parse_date(text)) is not None:
         return None
     if found := _LONG_DATE.fullmatch(text):
@@ -207,9 +208,10 @@ def _mend_date(text: str, day_first: bool | None, *, with_time: bool) -> str | N
 
 
 def _is_day_first(tree: etree._Element) -> bool | None:
-    """Return whether the program that made a package writes the day first; None if unclear.
+    """Return whether a package's dates put the day before the month; None if unclear.
 
-    One date with a day after the 12th tells it, or the DocumentId, which repeats the date of issue.
+    The order is derived from a date with a day after the 12th, or from the DocumentId, which
+    repeats the date of issue.
     """
     orders = set()
     document_id = tree.findtext(f".//{Q}MessageHeader/{Q}DocumentId") or ""
@@ -230,7 +232,7 @@ def _is_day_first(tree: etree._Element) -> bool | None:
 
 
 def _add_reason(tree: etree._Element, reason: str | None) -> Iterator[Repair]:
-    """Write the reason of a recall, an update or a replacement, if it has none."""
+    """Add the reason to a recall, update or replacement that lacks a reason."""
     business = next(tree.iter(Q + "Bussiness"), None)
     if reason is None or business is None or business.findtext(Q + "BussinessDocType") == "0":
         return

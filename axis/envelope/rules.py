@@ -1,7 +1,7 @@
-"""The rules of document packages that XSD 1.0 cannot express, one function each.
+"""Check the rules of document packages that XSD 1.0 cannot express.
 
-A rule checks the values and yields errors; the tree is used only for their positions. Offices,
-authorisation and signatures are checked elsewhere.
+Each rule is a function that checks the values and yields errors. The tree is used only for the
+positions of errors. Offices, authorisation and signatures are checked elsewhere.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ _ATTACHMENT: Final = ("AttachmentEncoded", "Attachment")
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """The input of a rule: one package with its tree and limits."""
+    """The input of a validation rule: a package's XML tree, envelope and limits."""
 
     tree: etree._Element
     envelope: Envelope
@@ -69,7 +69,7 @@ def check(
     *,
     attachments_apart: bool = False,
 ) -> None:
-    """Check a package against the rules of its kind.
+    """Raise an error if a package violates a rule that the schema cannot express.
 
     Args:
         tree: the tree that ``envelope`` was read from, for the positions of errors.
@@ -92,18 +92,18 @@ def faults(
     *,
     attachments_apart: bool = False,
 ) -> Iterator[EnvelopeError]:
-    """Yield all violations of the rules."""
-    case = Case(tree, envelope, limits, attachments_apart)
+    """Yield an error for every rule that a package violates."""
+    context = Case(tree, envelope, limits, attachments_apart)
     if isinstance(envelope, DocumentEnvelope):
         for rule in DOCUMENT_RULES:
-            yield from rule(case, envelope)
+            yield from rule(context, envelope)
     elif isinstance(envelope, Message):
         for shared in SHARED_RULES:
-            yield from shared(case, envelope)
+            yield from shared(context, envelope)
     elif not (envelope.response_for.document_id or envelope.response_for.code):
         yield EnvelopeError(
             "business.document-missing",
-            place=case.place((*_MESSAGE, "ResponseFor")),
+            place=context.place((*_MESSAGE, "ResponseFor")),
             rule="edXML status ResponseFor",
             expected="DocumentId | Code",
             got="–",
@@ -111,7 +111,7 @@ def faults(
 
 
 def is_manifest_signed(tree: etree._Element) -> bool:
-    """Return whether the signature references each attachment, so that they may travel apart."""
+    """Return whether the signature references attachments, so that they may be detached."""
     for envelope in all_of(tree, Q + "edXMLEnvelope"):
         for header in all_of(envelope, Q + "edXMLHeader"):
             for signature in all_of(header, _SIGNATURE):
@@ -141,8 +141,8 @@ def _a_recall_or_update_names_its_document(
     business = envelope.business
     if business.doc_type not in {BusinessType.RECALL, BusinessType.UPDATE}:
         return
-    answers = envelope.response_for
-    if business.document_id or any(answer.document_id or answer.code for answer in answers):
+    responses = envelope.response_for
+    if business.document_id or any(response.document_id or response.code for response in responses):
         return
     yield EnvelopeError(
         "business.document-missing",

@@ -25,14 +25,14 @@ _XSI: Final = "http://www.w3.org/2001/XMLSchema-instance"
 
 
 class _Gate(threading.local):
-    """The compiled schemas of one thread, created on first use."""
+    """A per-thread cache of the compiled XML schemas."""
 
     def __init__(self) -> None:
         self.schemas = {kind: etree.XMLSchema(file=str(schema_path(kind.value))) for kind in Kind}
         self._instance = etree.XPath("descendant-or-self::*/@xsi:*", namespaces={"xsi": _XSI})
 
     def refuse_instance_attributes(self, tree: etree._Element) -> None:
-        """Refuse an xsi attribute: libxml2 would follow ``xsi:schemaLocation``."""
+        """Reject ``xsi`` attributes, because libxml2 would follow ``xsi:schemaLocation``."""
         attributes: Any = self._instance(tree)
         for attribute in attributes:
             got = f"xsi:{str(attribute.attrname).rpartition('}')[2]}"
@@ -50,10 +50,10 @@ _GATE: Final = _Gate()
 def validate(tree: etree._Element) -> Kind:
     """Validate a package against the schema of its kind, and return the kind.
 
-    For messages of other types than edXML's own, only the frame is validated.
+    For messages of custom types, only the frame is validated.
 
     Raises:
-        EnvelopeError: the first fault, with its XPath, line, rule, what was expected and what came.
+        EnvelopeError: the first error, with its XPath, line, rule, and expected and actual values.
     """
     kind = kind_for_schema(tree)
     schema = _GATE.schemas[kind]
@@ -66,7 +66,7 @@ def validate(tree: etree._Element) -> Kind:
 
 
 def faults(tree: etree._Element) -> list[EnvelopeError]:
-    """Return every fault that libxml2 finds, in document order."""
+    """Return every schema error that libxml2 finds in a package, in document order."""
     try:
         kind = kind_for_schema(tree)
     except EnvelopeError as refusal:
@@ -76,9 +76,9 @@ def faults(tree: etree._Element) -> list[EnvelopeError]:
 
 
 def kind_of(tree: etree._Element) -> Kind:
-    """Return the kind of a package, by its MessageHeader or the payload in its place.
+    """Return whether a package is a document, a status or a custom-type message.
 
-    A package that has neither is treated as a document.
+    A package that has neither a MessageHeader nor a payload is treated as a document.
     """
     element: etree._Element | None = tree
     for name in ("edXMLEnvelope", "edXMLHeader", "MessageHeader"):
@@ -89,7 +89,7 @@ def kind_of(tree: etree._Element) -> Kind:
 
 
 def payload_of(tree: etree._Element) -> etree._Element | None:
-    """Return the payload of a message of another type than edXML's own, or None."""
+    """Return the payload element of a custom-type message, or None."""
     element: etree._Element | None = tree
     for tag in (Q + "edXMLEnvelope", Q + "edXMLBody", PAYLOAD):
         element = None if element is None else first(element, tag)
@@ -97,10 +97,10 @@ def payload_of(tree: etree._Element) -> etree._Element | None:
 
 
 def kind_for_schema(tree: etree._Element) -> Kind:
-    """Return the kind of a package, if it is safe to validate.
+    """Check that a package is safe to validate, and return which schema applies to it.
 
     Raises:
-        EnvelopeError: it is not edXML, or has an xsi attribute.
+        EnvelopeError: the package is not edXML, or has an xsi attribute.
     """
     if tree.tag != Q + "edXML":
         if local_name(tree) != "edXML":

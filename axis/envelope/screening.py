@@ -31,14 +31,14 @@ _OTHER_ARCHIVES: Final = (
     *(b"Rar!\x1a\x07", b"7z\xbc\xaf\x27\x1c", b"MSCF\x00\x00"),
     *(b"\x1f\x8b\x08", b"\xfd7zXZ\x00"),
 )
-#: Entries that identify Office and OpenDocument files, whose entries are not files of their own.
+#: Entries that identify Office and OpenDocument files, whose entries are not separate files.
 _DOCUMENT_ENTRIES: Final = frozenset({"[Content_Types].xml", "mimetype"})
 _MIN_TABLE_ENTRY_BYTES: Final = 46
 _MAX_NAME: Final = 200
 
 
 class FindingCode(StrEnum):
-    """Why an attachment may be harmful; each value is a code of the error catalogue."""
+    """The error code of the reason why an attachment may be harmful."""
 
     EXECUTABLE = "attachment.executable"
     ARCHIVE_UNREADABLE = "attachment.archive-unreadable"
@@ -60,7 +60,7 @@ class AttachmentFinding(msgspec.Struct, frozen=True, gc=False):
         return self.code not in (FindingCode.EXECUTABLE, FindingCode.MALWARE, FindingCode.BLOCKED)
 
     def explain(self, name: str) -> Refusal:
-        """Return the message about the attachment with this name."""
+        """Return the error message for this finding, given the attachment's name."""
         facts = {"name": name, "detail": self.detail}
         return Refusal(code=self.code.value, fault=Fault.INPUT, facts=facts)
 
@@ -72,19 +72,20 @@ class ScreenedAttachment(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     name: str | None
     sha256: bytes
     size_bytes: int
-    is_pdf: bool  #: it is a PDF file, is named like one, or is a ZIP file around a single one
+    #: it is a PDF file, is named like a PDF file, or is a ZIP file that wraps a single PDF
+    is_pdf: bool
     finding: AttachmentFinding | None = None
     quarantined: bool = False  #: the finding stops the deliveries of its package
     members: tuple[bytes, ...] = ()  #: SHA-256 of the files in an archive, within the limits
 
     @property
     def label(self) -> str:
-        """The name to show to people."""
+        """The display name of the attachment."""
         return self.name or f"cid:{self.content_id}"
 
 
 def screen_package(package: ParsedPackage) -> tuple[ScreenedAttachment, ...]:
-    """Screen the attachments inside a package, in their order."""
+    """Screen the inline attachments of a package for executable content, in order."""
     envelope = package.envelope
     if not envelope.attachments:
         return ()
@@ -98,12 +99,12 @@ def screen_package(package: ParsedPackage) -> tuple[ScreenedAttachment, ...]:
 
 
 def is_pdf(name: str | None, head: bytes) -> bool:
-    """Return whether a file is a PDF file, or is named like one."""
+    """Return whether a file has PDF content or a ``.pdf`` extension."""
     return b"%PDF-" in head or find_extension(name or "") == "pdf"
 
 
 class AttachmentScreener:
-    """Screens attachments; the limits for archives apply to all of them together."""
+    """A screener that detects executable attachments, with shared limits for all archives."""
 
     def __init__(self) -> None:
         self._entries_left = MAX_ENTRIES
@@ -116,7 +117,7 @@ class AttachmentScreener:
         head: bytes,
         open_file: Callable[[], AbstractContextManager[IO[bytes]]],
     ) -> ScreenedAttachment:
-        """Screen one attachment.
+        """Screen one attachment for executable content and return the result.
 
         Args:
             attachment: its id, digest, size and own name.

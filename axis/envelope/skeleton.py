@@ -1,10 +1,10 @@
-"""Replace the texts of large attachments in a package by short marks before it is parsed.
+"""Replace large attachment texts with short placeholders before a package is parsed.
 
 Text that consists of Base64 characters, spaces and line feeds is its own canonical form and cannot
-contain markup. So it is decoded and hashed directly from the bytes, and a short mark replaces it
-when the package is parsed, validated, read and canonicalized: 50 MB never become a tree. The
-signature's digest is computed over the pieces between the marks and the original bytes. Line feeds
-are kept, so that errors give the right line.
+contain markup. It is therefore decoded and hashed directly from the bytes, and a short placeholder
+(a "mark") replaces it when the package is parsed, validated, read and canonicalized. This way, 50
+MB never become a tree. The signature's digest is computed over the pieces between the placeholders
+and the original bytes. Line feeds are kept, so that errors give the right line.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ WORTHWHILE: Final = 4 * 1024  #: shorter texts stay in the package
 
 
 class Content(msgspec.Struct, frozen=True, gc=False):
-    """Digest, size and first bytes of a decoded attachment; its content is not kept."""
+    """The digest, size and first bytes of a decoded attachment."""
 
     sha256: bytes
     size_bytes: int
@@ -31,12 +31,12 @@ class Content(msgspec.Struct, frozen=True, gc=False):
 
 
 class Skeleton:
-    """A package with marks in place of its large texts."""
+    """A package whose large attachment texts are replaced by short placeholders."""
 
     __slots__ = ("_body", "_contents", "_numbers", "_ranges", "mark", "marks", "skeleton")
 
     def __init__(self, body: bytes, texts: Sequence[tuple[int, int]]) -> None:
-        """Replace the texts in these ranges (between two tags) if large and plain Base64."""
+        """Replace each large, plain Base64 text in the given ranges with a placeholder."""
         self._body = body
         self._ranges: list[tuple[int, int]] = []
         self._contents: list[Content] = []
@@ -61,7 +61,8 @@ class Skeleton:
             self.marks: list[bytes] = []
         else:
             kept.append(body[at:])
-            #: The prefix of each mark: a digest of the remaining package, so it cannot occur in it.
+            #: The placeholder prefix is a digest of the remaining package, so it cannot occur in
+            #: it.
             self.mark = hashlib.sha256(b"\x00".join(kept)).hexdigest().encode()
             self.marks = [
                 b"%b%08x%b" % (self.mark, number, b"\n" * body.count(b"\n", start, end))
@@ -74,38 +75,38 @@ class Skeleton:
         self._numbers = {mark: number for number, mark in enumerate(self.marks)}
 
     def __len__(self) -> int:
-        """Return the number of replaced texts."""
+        """Return the number of attachment texts that were replaced by placeholders."""
         return len(self._ranges)
 
     def number(self, text: str | bytes | None) -> int | None:
-        """Return the number of the text that a mark stands for; None if ``text`` is not a mark."""
+        """Return the index of the attachment text for a placeholder, or None for other text."""
         if not self._numbers or text is None or len(text) < len(self.mark):
             return None
         key = text if isinstance(text, bytes) else text.encode("utf-8", "surrogatepass")
         return self._numbers.get(key)
 
     def content(self, number: int) -> Content:
-        """Return digest and size of a decoded text."""
+        """Return the digest and size of the replaced attachment with the given index."""
         return self._contents[number]
 
     def holds(self, digests: Iterable[bytes]) -> bool:
-        """Return whether the replaced texts are exactly the contents with these digests."""
+        """Return whether the replaced attachments have exactly the given digests, in order."""
         return list(digests) == [content.sha256 for content in self._contents]
 
     def text(self, number: int) -> memoryview:
-        """Return the bytes of a text as received."""
+        """Return the original Base64 text of a replaced attachment."""
         start, end = self._ranges[number]
         return memoryview(self._body)[start:end]
 
     def decoded(self, number: int) -> Iterator[bytes]:
-        """Decode a text again, and yield its bytes in pieces."""
+        """Decode a replaced attachment and yield its bytes in chunks."""
         return decode_plain(self.text(number))
 
     def restore(self, canonical: bytes) -> Iterator[bytes | memoryview]:
-        """Yield a canonical form of the skeleton, with the original texts in place of the marks.
+        """Yield canonical XML with the original attachment texts in place of placeholders.
 
-        If a mark is missing, its text and all later ones are omitted; the digest then does not
-        match.
+        If a placeholder is missing, its text and all later ones are omitted. The digest then does
+        not match.
         """
         view = memoryview(canonical)
         at = 0
@@ -121,7 +122,7 @@ class Skeleton:
 
 
 def _content(text: memoryview) -> Content | None:
-    """Return digest and size of a decoded text; None if it is not plain Base64."""
+    """Return the digest and size of decoded Base64 text, or None if it is not plain Base64."""
     hasher = hashlib.sha256()
     size, head = 0, b""
     try:

@@ -1,7 +1,7 @@
-"""Translate libxml2's schema errors: which rule, what was expected, what was found, where.
+"""Translate libxml2's schema errors into errors with rule, position and expected value.
 
-From libxml2 only the error class and the node are used. All texts for people are derived from the
-tree and :mod:`axis.envelope.vocabulary`, never from libxml2's English messages.
+Only the error class and the node are taken from libxml2. All messages for users are derived from
+the tree and :mod:`axis.envelope.vocabulary`, never from libxml2's English messages.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from axis.envelope.tree import EDXML, local_name, path_of, place_of
 from axis.envelope.vocabulary import Kind, Type, vocabulary
 from axis.errors import Place
 
-MOST: Final = 100  #: most errors that are reported for one package
+MOST: Final = 100  #: maximum number of errors that are reported for one package
 
 _STEP: Final = re.compile(r"(?:([^:\[\]]+):)?([^:\[\]]+)(?:\[(\d+)\])?")
 _ATTRIBUTE: Final = re.compile(r", attribute '([^']{1,80})'")
@@ -35,7 +35,7 @@ class Finding:
     node: etree._Element
     kind: Kind
     attribute: str | None = None
-    misplaced: bool = False  #: True: the node itself is not allowed there; False: it lacks a child
+    misplaced: bool = False  #: True if the node is not allowed there; False if it lacks a child
 
     @property
     def type(self) -> Type | None:
@@ -49,13 +49,13 @@ class Finding:
 
     @property
     def rule(self) -> str:
-        """The violated schema type, as named in errors."""
+        """The name of the violated schema type, as shown in error messages."""
         node_type = self.type
         return node_type.rule if node_type else self.kind.value
 
     @property
     def place(self) -> Place:
-        """The position of the error; for an attribute with its name."""
+        """The position of the error, including the attribute name if there is one."""
         place = place_of(self.node)
         if self.attribute is None:
             return place
@@ -71,7 +71,7 @@ class Finding:
 def translate(
     tree: etree._Element, log: etree._ListErrorLog, kind: Kind
 ) -> Iterator[EnvelopeError]:
-    """Yield our error for each of the first hundred errors in libxml2's log."""
+    """Yield an :class:`EnvelopeError` for each of the first 100 errors in libxml2's log."""
     for entry in islice(log, MOST):
         attribute = _ATTRIBUTE.search(entry.message)
         yield refusal_of(
@@ -86,7 +86,10 @@ def translate(
 
 
 def refusal_of(finding: Finding) -> EnvelopeError:
-    """Return our error for a schema error; an unknown class gives ``schema.violation``."""
+    """Convert a schema error to an :class:`EnvelopeError`.
+
+    An unknown error class gives ``schema.violation``.
+    """
     return _BY_NAME.get(finding.name, _violation)(finding)
 
 
@@ -112,7 +115,7 @@ def _resolve(tree: etree._Element, path: str) -> etree._Element:
 
 
 def _content(finding: Finding) -> EnvelopeError:
-    """Return the error for a misplaced element, or for one that lacks a child."""
+    """Return the error for an element that is misplaced or lacks a required child."""
     if not finding.misplaced:
         return _missing(finding.node, finding.type, finding.rule)
     node, parent = finding.node, finding.parent_type
@@ -164,7 +167,7 @@ def _lacks(node: etree._Element, node_type: Type) -> list[str]:
 
 def _required(node_type: Type) -> list[str]:
     if node_type.rule == "document.xsd MessageHeader":  # see cardinality.py
-        return [name for name, (least, _) in MESSAGE_HEADER.items() if least]
+        return [name for name, (minimum, _) in MESSAGE_HEADER.items() if minimum]
     return [member.name for member in node_type.members.values() if member.required]
 
 
@@ -192,13 +195,13 @@ def _value(finding: Finding) -> EnvelopeError:
 
 def _too_long(finding: Finding) -> EnvelopeError:
     node_type = finding.type
-    most = node_type.most_characters if node_type and finding.attribute is None else None
-    most = most or vocabulary(finding.kind).types["Key"].most_characters
+    limit = node_type.most_characters if node_type and finding.attribute is None else None
+    limit = limit or vocabulary(finding.kind).types["Key"].most_characters
     return EnvelopeError(
         "schema.too-long",
         place=finding.place,
         rule=finding.rule,
-        expected=f"≤ {most}",
+        expected=f"≤ {limit}",
         got=len(finding.value),
     )
 

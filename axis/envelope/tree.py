@@ -1,4 +1,4 @@
-"""The hardened XML parser for packages: it parses bytes only, never a file, and loads no DTD."""
+"""Parse packages with a hardened XML parser that opens no files and loads no DTD."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _LOCAL: Final = threading.local()  # lxml serialises calls of one parser: each t
 
 
 def parse_tree(body: bytes, *, whole: bytes | None = None) -> etree._Element:
-    """Parse a package that passed :func:`axis.envelope.limits.prescan`; return its root.
+    """Parse a package that passed the prescan, and return its root element.
 
     ``huge_tree`` removes libxml2's limit of 10 MB per text, which inline attachments exceed. That
     is safe only after the prescan, which limits bytes, depth and counts and refuses a DOCTYPE.
@@ -89,7 +89,7 @@ def _parser() -> etree.XMLParser:
 
 
 def _explain(body: bytes, line: int | None) -> Exception:
-    """Return our error for a syntax error, which expat locates in nearly all cases."""
+    """Return the error for an XML syntax error, using expat to find its position."""
     refusal = counting.explain(body)
     if refusal is not None:
         return refusal

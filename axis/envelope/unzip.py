@@ -24,12 +24,12 @@ _MAGIC: Final = b"PK\x03\x04"
 _PIECE: Final = 64 * 1024
 _ENCRYPTED: Final = 0x1
 _METHODS: Final = frozenset({zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED})
-#: Endings of formats that are ZIP files themselves.
+#: Extensions of formats that are ZIP files themselves.
 _ARCHIVES: Final = (
     *(".zip", ".jar", ".apk", ".epub", ".asice", ".odt", ".ods", ".odp"),
     *(".docx", ".xlsx", ".pptx", ".docm", ".xlsm", ".pptm", ".kmz"),
 )
-#: The name of the entry in the SDK's wrapper, without its ending.
+#: The name of the entry in the SDK's wrapper, without its extension.
 _UUID: Final = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 #: Exceptions that the library raises for broken archives.
 _BROKEN: Final = (
@@ -37,7 +37,7 @@ _BROKEN: Final = (
     *(ValueError, LookupError, OverflowError, RuntimeError),
 )
 _LOCAL: Final = struct.Struct("<4s5H3L2H")  # size of the header before each entry
-_TABLE_BYTES: Final = 1024  #: most bytes per entry in the table of contents
+_TABLE_BYTES: Final = 1024  #: maximum bytes per entry in the table of contents
 #: decompressed bytes that are allowed for any entry, whatever its ratio
 _FREE_BYTES: Final = 1024 * 1024
 
@@ -49,7 +49,7 @@ def _limit(number: int, en: str, vi: str) -> int:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ZipLimits:
-    """The limits of an archive; a value equal to the limit passes."""
+    """The inclusive limits on the entries, unpacked size and nesting of a ZIP archive."""
 
     entries: int = _limit(200, "entries of an archive", "số mục trong tệp nén")
     entry_bytes: int = _limit(
@@ -75,23 +75,23 @@ DEFAULT: Final = ZipLimits()
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Entry:
-    """A file in an archive, before it is unpacked."""
+    """The metadata of a file in a ZIP archive."""
 
     name: str  #: safe as a path component, and unique within the archive
-    written_name: str  #: the name in the archive, shown to people
+    written_name: str  #: the name in the archive, for display only
     packed_bytes: int
     unpacked_bytes: int = 0  #: as declared; unpacking never yields more
 
 
 class Archive:
-    """An archive whose table of contents is within the limits."""
+    """A ZIP archive that is read within limits on its size and number of entries."""
 
     def __init__(self, file: IO[bytes], limits: ZipLimits = DEFAULT, *, depth: int = 1) -> None:
-        """Read the table of contents.
+        """Open a ZIP archive and check its table of contents against the limits.
 
         Args:
-            file: can be read and sought in.
-            limits: what it may cost.
+            file: a readable and seekable file.
+            limits: the limits of the archive.
             depth: 1 for an attachment, 2 for an archive found in one, and so on.
 
         Raises:
@@ -123,9 +123,9 @@ class Archive:
     def _refuse_long_table(self) -> None:
         """Refuse a table of contents that would take too much memory, before it is read."""
         record = zipfile._EndRecData(self._file)  # type: ignore[attr-defined]  # noqa: SLF001
-        most = self._limits.entries * _TABLE_BYTES
-        if record is not None and record[5] > most:
-            _refuse("entries", f"≤ {most} B", f"{record[5]} B")
+        max_bytes = self._limits.entries * _TABLE_BYTES
+        if record is not None and record[5] > max_bytes:
+            _refuse("entries", f"≤ {max_bytes} B", f"{record[5]} B")
 
     def _check(self, infos: list[zipfile.ZipInfo]) -> None:
         limits = self._limits
@@ -144,7 +144,7 @@ class Archive:
             end = info.header_offset + _LOCAL.size + header[-2] + header[-1] + info.compress_size
 
     def read_head(self, entry: Entry, size: int) -> bytes:
-        """Return the first bytes of an entry.
+        """Return the first bytes of an archive entry.
 
         Raises:
             EnvelopeError: ``attachment.zip-refused``: the entry is damaged.
@@ -156,7 +156,9 @@ class Archive:
             _refuse("form", "ZIP", "a damaged archive")
 
     def unpack(self, entry: Entry) -> Iterator[bytes]:
-        """Yield the bytes of an entry; discard them if the iteration ends in an error.
+        """Yield the unpacked bytes of an archive entry.
+
+        The caller must discard them if the iteration ends in an error.
 
         Raises:
             EnvelopeError: ``attachment.zip-refused``: the output exceeds a limit, or does not match
@@ -164,16 +166,16 @@ class Archive:
         """
         info = self._infos[entry]
         limits = self._limits
-        most = min(limits.entry_bytes, max(_FREE_BYTES, limits.ratio * info.compress_size))
+        max_bytes = min(limits.entry_bytes, max(_FREE_BYTES, limits.ratio * info.compress_size))
         size = 0
         try:
             with self._archive.open(info) as packed:
                 while piece := packed.read(_PIECE):
                     size += len(piece)
                     self._left -= len(piece)
-                    if size > most:
-                        what = "entry_bytes" if most == limits.entry_bytes else "ratio"
-                        _refuse(what, f"≤ {most}", f"≥ {size}")
+                    if size > max_bytes:
+                        what = "entry_bytes" if max_bytes == limits.entry_bytes else "ratio"
+                        _refuse(what, f"≤ {max_bytes}", f"≥ {size}")
                     if self._left < 0:
                         _refuse("total_bytes", f"≤ {limits.total_bytes}", "more")
                     yield piece
@@ -182,10 +184,10 @@ class Archive:
 
 
 def is_wrapped(head: bytes, name: str | None) -> bool:
-    """Return whether an attachment is a ZIP wrapper around the file that its name describes.
+    """Return whether an attachment is an ordinary file that was wrapped in a ZIP archive.
 
-    Workbooks and other formats that are ZIP files themselves are told from a wrapper by the name
-    of their first entry.
+    Workbooks and other formats that are ZIP files themselves are distinguished from a wrapper by
+    the name of their first entry.
 
     Args:
         head: the first 1,024 bytes of the attachment, or all of it.
@@ -202,12 +204,12 @@ def is_wrapped(head: bytes, name: str | None) -> bool:
     entry = PurePosixPath(head[_LOCAL.size : _LOCAL.size + length].decode("latin-1").lower())
     has_ending = entry.suffix != "" and name.endswith(entry.suffix)
     is_generated = _UUID.fullmatch(entry.stem) is not None
-    # People put any file into a ZIP file of their own, even another ZIP file.
+    # Users put all kinds of files into their own ZIP files, even other ZIP files.
     return has_ending and is_generated if name.endswith(".zip") else has_ending or is_generated
 
 
 def unwrap(file: IO[bytes], limits: ZipLimits = DEFAULT) -> tuple[Entry, Iterator[bytes]]:
-    """Return the one file that an attachment wraps, and its bytes as a stream.
+    """Return the single file in a ZIP-wrapped attachment, and its bytes as a stream.
 
     Raises:
         EnvelopeError: ``attachment.zip-refused``: it is not an archive with exactly one file, or

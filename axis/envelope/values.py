@@ -65,7 +65,7 @@ __all__ = [
 
 
 class BusinessType(IntEnum):
-    """What a document package does (BussinessDocType)."""
+    """The action of a document package: new, recall, update or replace (BussinessDocType)."""
 
     NEW = 0
     RECALL = 1
@@ -74,7 +74,10 @@ class BusinessType(IntEnum):
 
 
 class StatusCode(StrEnum):
-    """The business status in a status package: 13 by the sender, all others by receivers."""
+    """The business status code in a status package.
+
+    The sender reports 13, and receivers report all other codes.
+    """
 
     ARRIVED = "01"  #: đã đến
     REFUSED = "02"  #: từ chối tiếp nhận
@@ -88,33 +91,33 @@ class StatusCode(StrEnum):
 
 
 class ReceiverType(IntEnum):
-    """What an update does to a receiver."""
+    """Whether an update adds a receiver to a document or removes it."""
 
     REMOVED = 0
     ADDED = 1
 
 
 class Code(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """Number and notation of a document."""
+    """The number and notation that identify an official document."""
 
     number: str
     notation: str
 
     @property
     def sign(self) -> str:
-        """The full sign, such as ``7816/VPCP-TTĐT``."""
+        """The full document number with its notation, such as ``7816/VPCP-TTĐT``."""
         return f"{self.number}/{self.notation}" if self.notation else self.number
 
 
 class PromulgationInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """Where and when the document was issued."""
+    """The place and date of a document's issue."""
 
     place: str | None
     promulgation_date: WrittenDate
 
 
 class DocumentType(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """The type of document; the list of numbers is not enforced."""
+    """The type of an official document; its numeric code is not checked against a list."""
 
     type: int
     type_detail: int | None = None
@@ -122,7 +125,7 @@ class DocumentType(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class SignerInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """Who signed the document on paper or in the PDF."""
+    """The official who signed the document on paper or in the PDF."""
 
     full_name: str
     competence: str | None = None  #: such as ``KT.`` or ``TL. BỘ TRƯỞNG``
@@ -130,7 +133,7 @@ class SignerInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class OtherInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """Urgency, circulation, amounts and appendixes."""
+    """Additional document metadata: urgency, circulation, page counts and appendixes."""
 
     priority: int = 0  #: 0 normal, 1 urgent, 2 very urgent, 3 express, 4 express at a set hour
     sphere_of_promulgation: str | None = None
@@ -144,26 +147,29 @@ class OtherInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class ResponseFor(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """The document that a package answers or concerns; all four may be empty in a document."""
+    """A reference to the document that a package responds to or concerns.
+
+    In a document package, all four fields may be empty.
+    """
 
     organ_id: OrganId | None = None
-    code: str | None = None  #: the full sign
+    code: str | None = None  #: the full document number with its notation
     promulgation_date: WrittenDate | None = None
     document_id: DocumentId | None = None
 
     @property
     def is_empty(self) -> bool:
-        """Whether it names no document at all."""
+        """Whether the reference identifies no document at all."""
         return not (self.organ_id or self.code or self.document_id or self.promulgation_date)
 
     @property
     def name(self) -> str:
-        """The DocumentId, or else the number and notation; empty if it has neither."""
+        """The referenced DocumentId, or else the document number, or an empty string."""
         return self.document_id or self.code or ""
 
 
 class StaffInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """The official who did it."""
+    """The contact details of the official who sent a document or reported a status."""
 
     department: str | None = None
     department_id: str | None = None
@@ -174,7 +180,7 @@ class StaffInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class TraceHeader(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """One hop as recorded by an earlier system; unverified."""
+    """One hop of a package's route, as recorded by an earlier system and not verified."""
 
     organ_id: OrganId | None
     timestamp: WrittenTime | None
@@ -188,18 +194,24 @@ class Receiver(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class Replacement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """A document that is replaced, and for whom; no organ_ids means for all its receivers."""
+    """A document that is replaced, and the offices for which it is replaced.
+
+    An empty ``organ_ids`` means all of its receivers.
+    """
 
     document_id: DocumentId
     organ_ids: tuple[OrganId, ...] = ()
 
 
 class Business(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """The action of a package (Bussiness); without this element it is a new document."""
+    """The ``Bussiness`` element, which describes the action of a document package.
+
+    A package without this element is a new document.
+    """
 
     doc_type: BusinessType = BusinessType.NEW
     reason: str | None = None
-    document_id: DocumentId | None = None  #: of the document recalled or updated
+    document_id: DocumentId | None = None  #: the document that is recalled or updated
     document_info: bool | None = None  #: an update changes the document's content
     document_receiver: bool | None = None  #: an update changes the list of receivers
     receivers: tuple[Receiver, ...] = ()
@@ -218,7 +230,7 @@ class ResponseForTask(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 class DocumentEnvelope(
     msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="said", tag=DOCUMENT
 ):
-    """A document package: new, recall, update or replace."""
+    """The envelope of a package that sends, recalls, updates or replaces a document."""
 
     type: ClassVar[str] = DOCUMENT
     version: ClassVar[str] = EDXML_VERSION
@@ -247,17 +259,17 @@ class DocumentEnvelope(
 
     @property
     def priority(self) -> int:
-        """0 normal … 4 express at a set hour."""
+        """The document's urgency, from 0 (normal) to 4 (express at a set hour)."""
         return self.other_info.priority
 
     @property
     def does(self) -> str:
-        """Its action, as named in policies: new, recall, update or replace."""
+        """The action as named in sending policies: new, recall, update or replace."""
         return self.business.doc_type.name.lower()
 
     @property
     def is_change(self) -> bool:
-        """Whether it recalls, updates or replaces an earlier document."""
+        """Whether the package recalls, updates or replaces an earlier document."""
         return self.business.doc_type is not BusinessType.NEW
 
     @property
@@ -267,7 +279,7 @@ class DocumentEnvelope(
 
     @property
     def added(self) -> tuple[OrganId, ...]:
-        """The receivers that it adds to an earlier document."""
+        """The receivers that the package adds to an earlier document."""
         return tuple(
             receiver.organ_id
             for receiver in self.business.receivers
@@ -276,27 +288,31 @@ class DocumentEnvelope(
 
     @property
     def named(self) -> str:
-        """The id under which the database stores it."""
+        """The document id under which the package is stored in the database."""
         return self.document_id
 
     @property
     def sign(self) -> str:
-        """The number that people refer to it by."""
+        """The human-readable document number, including its notation."""
         return self.code.sign
 
     @property
     def title(self) -> str:
-        """What it is about, in words."""
+        """The subject of the document."""
         return self.subject
 
     @property
     def due_on(self) -> date | None:
-        """The day on which it is due."""
+        """The due date of the document, if it has one."""
         return self.due_date.date if self.due_date else None
 
     @property
     def answers(self) -> frozenset[str]:
-        """The DocumentIds that it answers; a change names in ResponseFor what it changes."""
+        """The DocumentIds of the documents that this document responds to.
+
+        This is empty for a recall, update or replacement, whose ResponseFor names the changed
+        document.
+        """
         if self.is_change:
             return frozenset()
         return frozenset(
@@ -305,7 +321,7 @@ class DocumentEnvelope(
 
     @property
     def stories(self) -> frozenset[tuple[str, str]]:
-        """The business cases that it belongs to: the tasks that it answers."""
+        """The business cases of the document, which are the tasks that it responds to."""
         if self.response_for_task is None:
             return frozenset()
         return frozenset((TASK, code) for code in self.response_for_task.task_codes if code)
@@ -314,7 +330,7 @@ class DocumentEnvelope(
 class StatusEnvelope(
     msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="said", tag=STATUS
 ):
-    """A status package: a receiver's progress on a document, or the sender's recall of it."""
+    """The envelope of a status package, which reports progress or requests a recall."""
 
     type: ClassVar[str] = STATUS
     version: ClassVar[str] = EDXML_VERSION
@@ -338,17 +354,17 @@ class StatusEnvelope(
 
     @property
     def addresses(self) -> tuple[OrganId, ...]:
-        """The recipient: the office that sent the document."""
+        """The address of the status's recipient, which is the office named in ResponseFor."""
         return (self.response_for.organ_id or OrganId(""),)
 
     @property
     def named(self) -> str:
-        """The id under which the database stores it: the DocumentId that it refers to."""
+        """The DocumentId that the status refers to, under which it is stored in the database."""
         return self.response_for.document_id or ""
 
     @property
     def sign(self) -> str | None:
-        """The number of the document that it refers to."""
+        """The number of the document that the status refers to."""
         return self.response_for.code
 
     @property

@@ -23,7 +23,7 @@ _SHARED: Final = "types.xsd"
 
 
 class Kind(Enum):
-    """The schema that applies to a package."""
+    """The kind of a package, which determines the XML schema that applies to it."""
 
     DOCUMENT = "document.xsd"
     STATUS = "status.xsd"
@@ -32,7 +32,7 @@ class Kind(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """An element that may occur in another."""
+    """A child element that the XML schema allows inside another element."""
 
     name: str
     type_name: str
@@ -43,7 +43,7 @@ class Member:
 
 @dataclass(frozen=True, slots=True)
 class Type:
-    """The content that the schema allows in an element."""
+    """An XML schema type, which defines the content that an element may have."""
 
     name: str
     file: str
@@ -54,15 +54,15 @@ class Type:
 
     @property
     def rule(self) -> str:
-        """The type as a refusal names it, such as ``document.xsd Organization``."""
+        """The schema type's name in error messages, such as ``document.xsd Organization``."""
         return f"{self.file} {self.name}"
 
 
 @dataclass(frozen=True, slots=True)
 class Vocabulary:
-    """All types of one kind of package."""
+    """All XML schema types for one kind of package."""
 
-    root: str  #: the type of edXML
+    root: str  #: the type of the root element ``edXML``
     types: Mapping[str, Type]
 
     def type_at(self, path: Sequence[str]) -> Type | None:
@@ -79,13 +79,13 @@ class Vocabulary:
 
 
 def schema_path(name: str) -> Path:
-    """Return where a schema file of the package data is."""
+    """Return the path of a bundled edXML schema file."""
     return Path(str(files("xsd").joinpath("edxml", "1.0", name)))
 
 
 @cache
 def vocabulary(kind: Kind) -> Vocabulary:
-    """Read the schema files of one kind of package."""
+    """Load the XML schema types for one kind of package."""
     schemas = {
         name: etree.fromstring(schema_path(name).read_bytes()) for name in (_SHARED, kind.value)
     }

@@ -29,7 +29,7 @@ from axis.envelope.values import (
 
 
 class Order(Enum):
-    """The SDK whose conventions a package follows: element order, and ``cid:`` before ids."""
+    """The SDK conventions that a package follows for element order and ``cid:`` prefixes."""
 
     STANDARD = "standard"  #: the order of the standard's numbers
     DOTNET = "dotnet"  #: likewise, and no ``cid:`` in the attachments, as the .NET SDK writes
@@ -82,7 +82,7 @@ def encode(
     *,
     order: Order = Order.STANDARD,
 ) -> bytes:
-    """Return an unsigned package.
+    """Serialise an envelope and its attachments as an unsigned edXML package.
 
     Args:
         envelope: the content; its ``attachments`` and ``signature`` are ignored, and the manifest
@@ -130,7 +130,7 @@ def attach(
     content_type: str | None = None,
     description: str | None = None,
 ) -> tuple[ManifestReference, Attachment]:
-    """Return an attachment as the manifest names it and as the reader reports it."""
+    """Build the manifest entry and the attachment metadata for a file."""
     reference = ManifestReference(
         content_id=content_id,
         attachment_name=name,
@@ -150,7 +150,7 @@ def attach(
 
 
 class _Lines:
-    """Collects the indented lines of the envelope."""
+    """A builder that collects the indented XML lines of an envelope."""
 
     def __init__(self) -> None:
         self.lines: list[str] = []
@@ -165,14 +165,14 @@ class _Lines:
         self.lines.append(f"{'  ' * self.depth}</edXML:{name}>")
 
     def leaf(self, name: str, value: object, *, always: bool = False) -> None:
-        """Write an element with a text; None and empty texts only if ``always``."""
+        """Write a text element, skipping None and empty values unless ``always`` is set."""
         text = str(value).lower() if name == "Direction" and value is not None else _text(value)
         if text or always:
             indent = "  " * self.depth
             self.lines.append(f"{indent}<edXML:{name}>{escape(text)}</edXML:{name}>")
 
     def element(self, name: str, value: object, known: fields.Fields) -> None:
-        """Write an element with the fields of a value."""
+        """Write an XML element whose children are the fields of a value."""
         self.open(name)
         self.leaves(value, known)
         self.close(name)
@@ -190,7 +190,7 @@ class _Lines:
 
 
 def escape(text: str) -> str:
-    """Return a text as XML character data.
+    """Escape a text as XML character data.
 
     Raises:
         EnvelopeError: ``envelope.unwritable-text``: it contains a character that XML does not
@@ -257,8 +257,8 @@ def _recipients(xml: _Lines, envelope: DocumentEnvelope) -> None:
 
 
 def _answers(xml: _Lines, envelope: DocumentEnvelope) -> None:
-    for answer in envelope.response_for:
-        xml.element("ResponseFor", answer, fields.RESPONSE_FOR)
+    for response in envelope.response_for:
+        xml.element("ResponseFor", response, fields.RESPONSE_FOR)
 
 
 def _other_info(xml: _Lines, envelope: DocumentEnvelope) -> None:
@@ -355,10 +355,11 @@ def _manifest(xml: _Lines, manifest: Sequence[ManifestReference]) -> None:
 def _encoded(
     manifest: Sequence[ManifestReference], given: Mapping[str, bytes], order: Order
 ) -> list[bytes]:
-    """Write attachments in the default namespace and their content with a prefix, as SDKs do.
+    """Serialise the attachments as Base64 in an ``AttachmentEncoded`` element.
 
-    The SDKs declare the prefix anew for each attachment, which soon exceeds the limit of
-    declarations; here it is declared once.
+    Like the SDKs, this writes attachments in the default namespace and their content with a prefix.
+    The SDKs declare the prefix again for each attachment, which soon exceeds the limit of
+    declarations. Here it is declared once.
     """
     if not given:
         return []

@@ -1,7 +1,7 @@
 """Check the authority of a package's sender, and find the route to each addressee.
 
 R1: the calling system, the signing certificate and ``From`` must belong to the same office. R3:
-everything is checked as of the instant of acceptance. R5: only signed data determine the route.
+everything is checked as of the time of acceptance. R5: only signed data determine the route.
 """
 
 from __future__ import annotations
@@ -46,17 +46,17 @@ _NOT_OURS: Final = (
     RecipientNotYetError,
     RecipientUnknownError,
 )
-NO_SYSTEM = "no-system"  #: the office is known, but no system takes its documents
+NO_SYSTEM = "no-system"  #: the office is known, but no system receives its documents
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Route:
-    """The route to one addressee."""
+    """The route of a package to one addressee: the receiving office and its system."""
 
     address: OrganId  #: as the sender wrote it
     office_id: str  #: the receiving office
-    served: str | None  #: its code, if it is not the addressed office
-    system_id: str | None  #: None while no system takes its documents
+    served: str | None  #: the receiving office's code, if it is not the addressed office
+    system_id: str | None  #: None while no system receives the office's documents
     held_reason: str | None
     group: str | None = None  #: the group through which it was addressed
     is_holder: bool = False  #: not addressed, but it has the document that the package is about
@@ -65,7 +65,7 @@ class Route:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Brought:
-    """An attachment that the calling system uploaded separately."""
+    """The digest and size of an attachment that the calling system uploaded separately."""
 
     sha256: bytes  #: SHA-256 of the exact bytes (32 bytes)
     size_bytes: int
@@ -82,7 +82,7 @@ class Part:
 
     content_id: str  #: without ``cid:``
     position: int  #: position in the manifest, from 0
-    name: str | None  #: signed name, shown to people; never a path
+    name: str | None  #: signed name, for display only; never a path
     content_type: str | None
     sha256: bytes
     size_bytes: int
@@ -90,7 +90,7 @@ class Part:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Admission:
-    """The result for an admitted package."""
+    """An admitted package's sender, signature details, routes and attachments."""
 
     envelope: Envelope
     sender_office: str
@@ -100,7 +100,7 @@ class Admission:
     weak: str | None
     lists: tuple[str, ...]  #: SHA-256 (hex) of the CRLs and OCSP responses that the check used
     parts: tuple[Part, ...] = ()  #: attachments that were uploaded separately
-    added: tuple[Route, ...] = ()  #: of an update: the routes to the added receivers
+    added: tuple[Route, ...] = ()  #: for an update, the routes to the added receivers
     from_peer: bool = False  #: whether another axis forwarded it
     attachments: tuple[ScreenedAttachment, ...] = ()  #: with the results of their screening
 
@@ -130,7 +130,7 @@ def admit(
     # 1. The signature, before any content is trusted.
     signature = registry.accept(inspection.signature, inspection.weak, system_id=system_id, at=now)
     # 2. All signed attachments are here, inside the package or uploaded before it.
-    came_apart = _parts(envelope, signature, parts)
+    detached = _parts(envelope, signature, parts)
     # 3. The sender: system, certificate and From must belong to the same office.
     #    A merged office may sign under its old code during the grace period. Whoever receives its
     #    documents may always report on them under the code that is written in them.
@@ -145,7 +145,7 @@ def admit(
         successor=_successor(envelope, directory, now),
     )
     # 4. The addressees.
-    way = _Router(
+    router = _Router(
         directory=directory,
         now=now,
         document_type=document_type_of(envelope),
@@ -153,10 +153,10 @@ def admit(
     )
     from_peer = directory.is_peer(system_id)
     if from_peer:
-        routes, added = _routes_from_peer(envelope, way=way, groups=groups, system_id=system_id)
+        routes, added = _routes_from_peer(envelope, way=router, groups=groups, system_id=system_id)
     else:
-        routes = _routes(envelope.addresses, way=way, groups=groups)
-        added = _routes(envelope.added, way=way, groups=groups) if envelope.added else ()
+        routes = _routes(envelope.addresses, way=router, groups=groups)
+        added = _routes(envelope.added, way=router, groups=groups) if envelope.added else ()
     # 5. The message type: this office may send it, and each addressee accepts it.
     hold_to_type(
         types,
@@ -182,7 +182,7 @@ def admit(
         from_peer=from_peer,
         sender_office=sender_office,
         lists=path.sources if path else (),
-        parts=came_apart,
+        parts=detached,
         lane=_lane(envelope),
         routes=routes,
         certificate=signature.certificate_sha256 or None,
@@ -203,16 +203,16 @@ def _sender(
     now: datetime,
     successor: str | None,
 ) -> tuple[str, ValidPath | None]:
-    """Return the sending office, and the valid path of its certificate if it signed (R3).
+    """Return the sending office and, for a signed package, its certificate path (R3).
 
-    ``successor`` may sign too, and is the sending office where the system acts for it.
+    ``successor`` may also sign, and is the sending office if the system acts for it.
     """
     signing_offices = [successor] if successor else []
     try:
         signing_offices += [
             signatory.office_id for signatory in signatories(directory, code, now, grace)
         ]
-    except AxisError:  # it closed too long ago
+    except AxisError:  # the office was closed too long ago
         if successor is None:
             raise
     if not signing_offices:
@@ -222,7 +222,7 @@ def _sender(
     ]
     if not acting:
         raise AxisError("sender.not-of-system", system_id=system_id, sender=code)
-    # A system that acts for the successor, too, reports for it; that of the closed office does not.
+    # The successor is the sender only if the calling system also acts for the successor.
     if successor not in acting:
         successor = None
     if signature.weak is Weakness.UNSIGNED:  # an unsigned package names no certificate
@@ -240,13 +240,13 @@ def _sender(
 
 
 def _successor(envelope: Envelope, directory: Directory, now: datetime) -> str | None:
-    """Return the office that reports as the receiver under the code of a closed office."""
+    """Return the office that receives a closed office's documents and reports their status."""
     if not isinstance(envelope, StatusEnvelope) or envelope.status_code.value in FROM_SENDER:
         return None
     return receiving_office(directory, envelope.sender.organ_id, now)
 
 
-def _parts(envelope: Envelope, signature: VerifiedSignature, brought: Parts) -> tuple[Part, ...]:
+def _parts(envelope: Envelope, signature: VerifiedSignature, uploaded: Parts) -> tuple[Part, ...]:
     """Return the signed attachments that were uploaded separately, in the manifest's order.
 
     Raises:
@@ -260,9 +260,9 @@ def _parts(envelope: Envelope, signature: VerifiedSignature, brought: Parts) -> 
     }
     parts = []
     for attachment in signature.apart:
-        here = brought.get((attachment.digest_name, attachment.digest))
+        upload = uploaded.get((attachment.digest_name, attachment.digest))
         position, reference = listed.get(attachment.content_id, (len(listed), None))
-        if here is None:
+        if upload is None:
             raise EnvelopeError(
                 "attachment.missing", expected=f"cid:{attachment.content_id}", got="–", apart=1
             )
@@ -272,15 +272,15 @@ def _parts(envelope: Envelope, signature: VerifiedSignature, brought: Parts) -> 
                 position=position,
                 name=reference.attachment_name if reference else None,
                 content_type=reference.content_type if reference else None,
-                sha256=here.sha256,
-                size_bytes=here.size_bytes,
+                sha256=upload.sha256,
+                size_bytes=upload.size_bytes,
             )
         )
     return tuple(sorted(parts, key=lambda part: part.position))
 
 
 def _lane(envelope: Envelope) -> Lane:
-    """Return the lane; messages whose type has ordered revisions always use the normal lane."""
+    """Return a package's priority lane; types with ordered revisions use the normal lane."""
     if isinstance(envelope, StatusEnvelope):
         return Lane.EXPRESS
     return Lane.NORMAL if envelope.order_key is not None else lane_of(envelope.priority)
@@ -293,7 +293,7 @@ def document_type_of(envelope: Envelope) -> str | None:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Router:
-    """Finds the route to an address at one instant, for one type of document."""
+    """A resolver of addresses to routes, for one point in time and one document type."""
 
     directory: Directory
     now: datetime
@@ -331,21 +331,21 @@ class _Router:
 
 
 def _routes(addresses: Iterable[OrganId], *, way: _Router, groups: Groups) -> tuple[Route, ...]:
-    """Return one route per addressed office; groups are expanded as of this instant.
+    """Return one route per addressed office, expanding groups to their current members.
 
     An office that is addressed both directly and through a group gets one delivery, the direct one.
     The sender gets none through a group.
     """
-    named = tuple(addresses)
+    all_addresses = tuple(addresses)
     in_groups = {
-        address for address in named if not way.directory.holders(address) and groups.has(address)
+        address for address in all_addresses if not way.directory.holders(address) and groups.has(address)
     }
-    direct = {address: way.to(address) for address in named if address not in in_groups}
-    # An office may be addressed by another code than the group has.
+    direct = {address: way.to(address) for address in all_addresses if address not in in_groups}
+    # An office may be addressed by a different code than the one that the group lists.
     offices = {route.office_id for route in direct.values() if route.served is None}
     offices.add(way.sender_office)
     routes: dict[str, Route] = {}
-    for address in named:
+    for address in all_addresses:
         if address in direct:
             routes[address] = direct[address]
             continue
@@ -353,23 +353,23 @@ def _routes(addresses: Iterable[OrganId], *, way: _Router, groups: Groups) -> tu
             if office.code not in routes and office.office_id not in offices:
                 routes[office.code] = replace(way.to(OrganId(office.code)), group=address)
     if not routes:
-        raise RecipientUnknownError(code=", ".join(named))
+        raise RecipientUnknownError(code=", ".join(all_addresses))
     return tuple(routes.values())
 
 
 def _routes_from_peer(
     envelope: Envelope, *, way: _Router, groups: Groups, system_id: str
 ) -> tuple[tuple[Route, ...], tuple[Route, ...]]:
-    """Return the routes of a package from another axis, to the offices that this axis serves.
+    """Return the routes to local offices for a package that a peer axis forwarded.
 
     Packages from another axis are never forwarded to a third one, nor back: the sender's axis sends
     them to each axis itself, so there are no loops and no duplicates. Offices and groups that only
     the other axis knows are ignored here.
 
     Returns:
-        the routes to the addressees, and to the receivers that an update adds. Without an addressee
-        here, the added receivers take their place. A change may have no route at all, and still
-        concern an office here that has the document.
+        the routes to the addressees, and to the receivers that an update adds. If this axis serves
+        no addressee, the added receivers replace the addressees. A change may have no route at all,
+        and still concern a local office that has the document.
 
     Raises:
         AxisError: ``recipient.not-here``: this axis serves none of them.
@@ -382,7 +382,7 @@ def _routes_from_peer(
 
 
 def not_here(envelope: Envelope, system_id: str) -> AxisError:
-    """Return the error for a package from another axis that concerns no office of this one."""
+    """Return the error for a forwarded package that addresses no local office."""
     addresses = ", ".join(envelope.addresses[:5])
     return AxisError("recipient.not-here", system_id=system_id, addresses=addresses)
 
@@ -390,12 +390,12 @@ def not_here(envelope: Envelope, system_id: str) -> AxisError:
 def _routes_here(
     addresses: Iterable[OrganId], *, way: _Router, groups: Groups
 ) -> tuple[Route, ...]:
-    """Return the routes to those of the addresses that this axis serves."""
-    here: dict[str, Route] = {}
+    """Return the routes to the addresses that this axis serves, ignoring all others."""
+    local: dict[str, Route] = {}
     for address in addresses:
         try:
             routes = _routes([address], way=way, groups=groups)
         except _NOT_OURS:
             continue
-        here |= {route.address: route for route in routes if not route.to_peer}
-    return tuple(here.values())
+        local |= {route.address: route for route in routes if not route.to_peer}
+    return tuple(local.values())

@@ -1,6 +1,6 @@
-"""The sending policy: a list of rules that allow or deny messages; the first match decides.
+"""Parse and evaluate the sending policy, a list of rules that allow or deny messages.
 
-A rule is a line of text::
+The first matching rule decides. A rule is a line of text::
 
     deny new,replace from level=commune to level=central because theo quy chế công tác văn thư
     allow any from office=H49.12 to under=H49
@@ -28,11 +28,14 @@ from axis.directory.snapshot import Directory
 from axis.directory.values import Level
 from axis.errors import AxisError
 
-_DEPTH: Final = 32  #: most levels of parents of an office
+_DEPTH: Final = 32  #: maximum depth of the office hierarchy
 
 
 class MessageType(StrEnum):
-    """The action of an edXML package, as named in rules; other messages use ``type=NAME``."""
+    """The action of an edXML package as named in policy rules, such as ``new``.
+
+    Other messages use ``type=NAME``.
+    """
 
     NEW = "new"
     RECALL = "recall"
@@ -46,7 +49,7 @@ _TYPE: Final = re.compile(r"type=[a-z][a-z0-9-]{0,15}")
 
 @dataclass(frozen=True, slots=True)
 class Term:
-    """One condition on an office."""
+    """A condition on the sending or receiving office in a policy rule."""
 
     kind: str  #: ``any``, ``level``, ``office`` or ``under``
     value: str
@@ -55,11 +58,11 @@ class Term:
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """A rule of the policy."""
+    """A rule of the sending policy that allows or denies matching messages."""
 
     text: str  #: the line as written
     allows: bool
-    types: frozenset[str]  #: empty: all
+    types: frozenset[str]  #: empty for all message types
     sender: tuple[Term, ...]
     recipient: tuple[Term, ...]
     reason: str
@@ -67,14 +70,17 @@ class Rule:
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """The rules of a policy, in order."""
+    """An ordered list of rules that determine which offices may send to which."""
 
     rules: tuple[Rule, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """The decision of a policy, and the rule that matched; None: no match, so it is allowed."""
+    """Whether the sending policy allows a message, and the rule that matched.
+
+    If no rule matched, ``rule`` is None and the message is allowed.
+    """
 
     is_allowed: bool
     rule: Rule | None
@@ -84,10 +90,10 @@ OPEN: Final = Policy()  #: an office may send to any office
 
 
 def parse_policy(lines: Sequence[str]) -> Policy:
-    """Parse a policy.
+    """Parse the lines of a sending policy.
 
     Raises:
-        AxisError: ``policy.syntax``: a line is not a valid rule; with its number and text.
+        AxisError: ``policy.syntax``: a line is not a valid rule. The error has its number and text.
     """
     return Policy(tuple(_rule(number, line) for number, line in enumerate(lines, 1)))
 
@@ -101,7 +107,10 @@ def decide(
     directory: Directory,
     at: datetime,
 ) -> Decision:
-    """Return the decision of the first matching rule; offices are given by their directory keys."""
+    """Return the decision of the first policy rule that matches a message.
+
+    Offices are given by their directory keys.
+    """
     for rule in policy.rules:
         if rule.types and message not in rule.types:
             continue
@@ -121,7 +130,7 @@ def enforce(
     directory: Directory,
     at: datetime,
 ) -> None:
-    """Return normally if the policy allows an office to send this message to another.
+    """Raise an error if the policy forbids an office to send a message to another office.
 
     Raises:
         AxisError: ``policy.denied``: a rule denies it.
@@ -160,14 +169,14 @@ def _matches(term: Term, office_id: str, directory: Directory, at: datetime) -> 
 
 
 def _with_parents(office_id: str, directory: Directory, at: datetime) -> list[str]:
-    """Return an office and all its parents."""
-    line: list[str] = []
+    """Return an office and all its ancestors."""
+    lineage: list[str] = []
     current: str | None = office_id
-    while current is not None and current not in line and len(line) < _DEPTH:
-        line.append(current)
+    while current is not None and current not in lineage and len(lineage) < _DEPTH:
+        lineage.append(current)
         office = directory.office(current, at)
         current = office.parent_id if office else None
-    return line
+    return lineage
 
 
 def _rule(number: int, line: str) -> Rule:

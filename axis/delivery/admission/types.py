@@ -1,4 +1,4 @@
-"""Check whether an office may send a message type, and whether each receiver accepts it. Pure."""
+"""Check whether an office may send a message type, and whether each receiver accepts it."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def hold_to_type(
     directory: Directory,
     at: datetime,
 ) -> None:
-    """Return normally if the rules of the type allow this sender and each of the receivers.
+    """Raise an error unless the message type's rules allow the sender and all receivers.
 
     Args:
         registry: the registry of message types.
@@ -28,7 +28,7 @@ def hold_to_type(
         sender_office: the sending office.
         receivers: (address as written, receiving office, its system).
         directory: the offices.
-        at: the instant of acceptance.
+        at: the time of acceptance.
 
     Raises:
         AxisError: the rules do not allow it.

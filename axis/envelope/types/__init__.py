@@ -1,6 +1,7 @@
-"""Message types: each one is a schema and a rule file, without code. No I/O except ``folder``.
+"""Message types, each defined by an XML schema and a rule file instead of code.
 
-A type is a folder ``xsd/<type>/<version>/``: ``type.toml`` says where sender, receivers, number and
-the rest stand in the payload, the schema defines the payload, and examples show it. The documents
-and statuses of edXML are types like all others, except that they have their own reader.
+A type is a folder ``xsd/<type>/<version>/``. ``type.toml`` gives the paths of the sender,
+receivers, number and other fields in the payload. The schema defines the payload, and examples
+illustrate it. The documents and statuses of edXML are types like all others, except that they have
+their own reader. Only the ``folder`` module does I/O.
 """

@@ -1,4 +1,4 @@
-"""Check a type folder and report all of its problems at once, before it is used. Pure."""
+"""Check the folder of a message type before it is used, and report all its problems."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _FORMS: Final[Mapping[str, tuple[str, ...]]] = {
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """A message that was accepted earlier: the values read from it, and its exact bytes."""
+    """A previously accepted message, with its parsed values and its exact bytes."""
 
     package_id: str
     body: bytes
@@ -51,10 +51,12 @@ def check(
     stored: Iterable[Stored] = (),
     progress: Callable[[], None] | None = None,
 ) -> tuple[MessageType | None, list[Refusal]]:
-    """Return the type, where its rules can be read, and every problem of its folder.
+    """Check a message type's files, and return the type and all problems found.
+
+    The type is None if its rules cannot be read.
 
     Args:
-        files: all files of the folder by their names below it.
+        files: all files of the folder, by relative path.
         name: the type name that the folder is named after.
         version: the version that the folder is named after.
         others: the types that are already registered.
@@ -62,7 +64,7 @@ def check(
         progress: called for each stored message.
     """
     problems: list[AxisError] = []
-    # 1. The rule file: without it nothing else can be checked.
+    # 1. The rule file, without which nothing else can be checked.
     if FILE not in files:
         return None, [AxisError("type.file-missing", file=FILE).refusal]
     try:
@@ -90,10 +92,10 @@ def check(
 
 
 def read_payload(message_type: MessageType, payload: bytes) -> Message:
-    """Read a payload inside an unsigned frame, and return the message.
+    """Wrap a payload in an unsigned package and read it as a message of the given type.
 
     Raises:
-        AxisError: the relay would refuse this payload, for this reason.
+        AxisError: the reason why the relay would refuse this payload.
     """
     body = frame_around(payload, message_type.rules.type, message_type.rules.version)
     scan = prescan(body)
@@ -214,8 +216,8 @@ def _steps(rules: Rules, spot: Spot | None) -> Iterator[AxisError]:
                 "type.steps", key="send.steps", expected=", ".join(sorted(rules.steps)), got=step
             )
     if rules.league is not None:
-        league = rules.league
-        steps = {"ask": league.ask, "answer": league.answer, "extend": league.extend}
+        ranking = rules.league
+        steps = {"ask": ranking.ask, "answer": ranking.answer, "extend": ranking.extend}
         for key, step in ((f"league.{name}", step) for name, step in steps.items() if step):
             if step not in rules.steps:
                 yield AxisError(
@@ -254,7 +256,7 @@ def _stored(
             progress()
         try:
             tree = parse_tree(message.body)
-            reads = message_type.read(tree, None, prescan(message.body), DEFAULT)
+            reread = message_type.read(tree, None, prescan(message.body), DEFAULT)
         except AxisError as error:
             yield AxisError(
                 "type.breaks-stored",
@@ -264,18 +266,18 @@ def _stored(
             )
             continue
         for name in ("document_id", "sender", "recipients", "stories", "order_key", "revision"):
-            if getattr(reads, name) != getattr(message.said, name):
+            if getattr(reread, name) != getattr(message.said, name):
                 yield AxisError(
                     "type.breaks-stored",
                     package_id=message.package_id,
                     expected=f"{name} {_text(getattr(message.said, name))}",
-                    got=f"{name} {_text(getattr(reads, name))}",
+                    got=f"{name} {_text(getattr(reread, name))}",
                 )
                 break
 
 
 def diagnose(message_type: MessageType, payload: bytes) -> list[str]:
-    """Return the faults that the XSD 1.1 schema finds in a payload; empty if the type has none."""
+    """Return a payload's errors under its type's XSD 1.1 schema, if the type has one."""
     rules = message_type.rules
     if rules.diagnosis is None:
         return []

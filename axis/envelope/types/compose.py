@@ -1,4 +1,4 @@
-"""Compose the unsigned package around a payload, ready for its sender to sign. Pure."""
+"""Wrap a payload in an unsigned package, ready for its sender to sign."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ _DECLARATION: Final = re.compile(rb"^(?:\xef\xbb\xbf)?\s*<\?xml[^>]*\?>\s*")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class File:
-    """A file to attach."""
+    """A file to attach to a custom-type message."""
 
     content_id: str  #: without ``cid:``; the payload may name it
-    name: str  #: the name shown to people
+    name: str  #: the display name
     content_type: str = "application/octet-stream"
-    data: bytes | None = None  #: None: it travels apart, and the signature covers its digest
+    data: bytes | None = None  #: None for a detached attachment, whose digest the signature covers
 
 
 def frame_around(payload: bytes, name: str, version: str, files: Sequence[File] = ()) -> bytes:

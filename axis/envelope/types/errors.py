@@ -1,4 +1,4 @@
-"""Errors of the message types: refused messages, senders, receivers and type folders."""
+"""Errors for invalid message type folders."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from axis.errors import AxisError, Refusal
 
 
 class TypeRefusedError(AxisError):
-    """A type folder has problems; all of them are listed."""
+    """A message type's folder was rejected; ``problems`` lists all the reasons."""
 
     code = "type.refused"
 
@@ -23,6 +23,10 @@ class TypeRefusedError(AxisError):
 
 
 class TypeNameError(AxisError):
-    """The folder and the rule file name different types, or another type has the same root."""
+    """A message type's name, version, namespace or root element is inconsistent or in use.
+
+    For example, the folder and the rule file name different types, or another type has the same
+    namespace.
+    """
 
     code = "type.name"

@@ -1,4 +1,4 @@
-"""Read the files of a type from disk; the only module of this package that does file I/O."""
+"""Read the files of a message type from disk."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from axis.formats.bounded import read_file
 
 
 def files_of(folder: Path) -> dict[str, bytes]:
-    """Return the files of a type folder by their names below it, without those of systems.
+    """Read a message type's files by relative path, skipping hidden and system files.
 
-    Where Notepad saved the rules as ``type.toml.txt``, they have their own name again.
+    A rule file that Notepad saved as ``type.toml.txt`` is returned as ``type.toml``.
     """
     paths = (path for path in sorted(folder.rglob("*")) if path.is_file())
     files = {
@@ -27,5 +27,5 @@ def files_of(folder: Path) -> dict[str, bytes]:
 
 
 def folder_of(*parts: str) -> Path:
-    """Return the folder of the types that come with the program."""
+    """Return the path of a folder among the message types that are bundled with axis."""
     return Path(str(files("xsd").joinpath(*parts)))

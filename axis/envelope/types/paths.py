@@ -1,4 +1,4 @@
-"""Evaluate the paths of a rule file on a payload."""
+"""Evaluate the field paths of a message type's rule file on an XML payload."""
 
 from __future__ import annotations
 
@@ -18,18 +18,18 @@ class Found:
 
 @dataclass(frozen=True, slots=True)
 class Way:
-    """A parsed path, ready to be evaluated."""
+    """A parsed path from a rule file that selects texts in an XML payload."""
 
     path: str
     tags: tuple[str, ...]
     attribute: str | None
 
     def find(self, payload: etree._Element) -> Iterator[Found]:
-        """Yield the non-empty texts, stripped, in document order."""
+        """Yield the stripped, non-empty texts that the path selects, in document order."""
         yield from self._below(payload, 0)
 
     def first(self, payload: etree._Element) -> Found | None:
-        """Return the first non-empty text, or None."""
+        """Return the first non-empty text that the path selects, or None."""
         return next(self._below(payload, 0), None)
 
     def _below(self, element: etree._Element, at: int) -> Iterator[Found]:
@@ -46,7 +46,10 @@ class Way:
 
 
 def way_of(path: str, namespace: str) -> Way:
-    """Parse a path. Its elements are in the type's namespace, its attribute is in none."""
+    """Parse a field path whose elements are in the given namespace.
+
+    A final attribute has no namespace.
+    """
     steps = path.split("/")
     attribute = steps.pop()[1:] if steps[-1].startswith("@") else None
     return Way(path, tuple(f"{{{namespace}}}{step}" for step in steps), attribute)

@@ -42,7 +42,7 @@ _CODES: Final[Mapping[str, str]] = {
 
 
 class Gate:
-    """The schema of one version of a type."""
+    """A validator for the XML schema of one version of a message type."""
 
     def __init__(self, files: Mapping[str, bytes], schema: str, *, rule: str) -> None:
         self._files = files
@@ -70,7 +70,7 @@ class Gate:
         """Validate the root element of a payload against the schema.
 
         Raises:
-            EnvelopeError: the first fault, with its place in the package.
+            EnvelopeError: the first error, with its position in the package.
         """
         schema = self.compile()
         if not schema.validate(payload):
@@ -121,7 +121,7 @@ class Gate:
 
 
 class _FolderResolver(etree.Resolver):
-    """Resolve includes to files of the folder; every other reference fails."""
+    """A resolver that restricts schema includes to the files of a type's folder."""
 
     def __init__(self, files: Mapping[str, bytes]) -> None:
         super().__init__()
@@ -130,7 +130,7 @@ class _FolderResolver(etree.Resolver):
     def resolve(  # type: ignore[override]  # the stubs lack the context
         self, system_url: str | None, public_id: str | None, context: Any
     ) -> Any:
-        """Return the file of the folder, or an empty document that cannot be parsed."""
+        """Resolve a URL to a file of the type's folder, or raise ``OSError``."""
         url = system_url or ""
         name = url.removeprefix(_BASE)
         data = self._files.get(name) if url.startswith(_BASE) else None

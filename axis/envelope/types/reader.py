@@ -1,4 +1,4 @@
-"""Read a message by the rules of its type; no type has code of its own."""
+"""Read a custom-type message according to the rule file of its type."""
 
 from __future__ import annotations
 
@@ -25,34 +25,34 @@ from axis.envelope.values import DocumentId, Message, OrganId, Organization
 
 CLOSE: Final = time(17)  #: time of day in Vietnam at which a due date without a time ends
 _VIETNAM: Final = timezone(timedelta(hours=7))
-_KEY: Final = 255  #: most characters of a value that is stored as a key
-_FACT: Final = 500  #: most characters of a value that lists show
+_KEY: Final = 255  #: maximum length of a value that is stored as a key
+_FACT: Final = 500  #: maximum length of a value that is shown in lists
 
 
 class MessageType:
-    """One version of a type, from the files of its folder; parsed and compiled on first use."""
+    """One version of a message type, parsed and compiled from its files on first use."""
 
     def __init__(self, files: Mapping[str, bytes]) -> None:
         self.files = files
 
     @cached_property
     def rules(self) -> Rules:
-        """The rules in ``type.toml``.
+        """The parsed rules from the message type's ``type.toml``.
 
         Raises:
-            AxisError: the file is invalid; never for a type that was added.
+            AxisError: the file is invalid, which never happens for a registered type.
         """
         return parse_rules(self.files[FILE])
 
     @cached_property
     def gate(self) -> Gate:
-        """The schema."""
+        """The validator for the message type's XML schema."""
         rules = self.rules
         return Gate(self.files, rules.schema, rule=f"{rules.id} {rules.schema}")
 
     @cached_property
     def ways(self) -> Mapping[str, Way]:
-        """Every path of the rules, by the key that names it."""
+        """The parsed field paths of the rules, indexed by their key in the rule file."""
         return {key: way_of(path, self.rules.namespace) for key, path in self.rules.paths().items()}
 
     def read(
@@ -61,7 +61,7 @@ class MessageType:
         """Validate a payload against the schema and limits of the type, and return the message.
 
         Raises:
-            AxisError: the payload breaks a rule; with code and place.
+            AxisError: the payload breaks a rule; the error has a code and a position.
         """
         rules = self.rules
         # 1. The size limits of the type, before any expensive step.
@@ -121,13 +121,13 @@ class MessageType:
         )
 
     def _optional_text(self, payload: etree._Element, key: str) -> str | None:
-        way = self.ways.get(key)
-        text = None if way is None else way.first(payload)
+        field_path = self.ways.get(key)
+        text = None if field_path is None else field_path.first(payload)
         return None if text is None else text.text
 
     def _optional_key(self, payload: etree._Element, key: str) -> str | None:
-        way = self.ways.get(key)
-        text = None if way is None else way.first(payload)
+        field_path = self.ways.get(key)
+        text = None if field_path is None else field_path.first(payload)
         return None if text is None else _key(text)
 
     def _required_text(self, payload: etree._Element, key: str) -> str:
@@ -166,21 +166,21 @@ class MessageType:
         return key, _number(revision, most=999_999_999)
 
     def _priority(self, payload: etree._Element) -> int:
-        way = self.ways.get("read.urgency")
-        priority = None if way is None else way.first(payload)
+        field_path = self.ways.get("read.urgency")
+        priority = None if field_path is None else field_path.first(payload)
         return 0 if priority is None else _number(priority, most=4)
 
     def _due(self, payload: etree._Element) -> datetime | None:
-        way = self.ways.get("read.due")
-        due = None if way is None else way.first(payload)
+        field_path = self.ways.get("read.due")
+        due = None if field_path is None else field_path.first(payload)
         if due is None:
             return None
         try:
             if "T" not in due.text:
                 day = date.fromisoformat(due.text[:10])
                 return datetime.combine(day, CLOSE, _VIETNAM).astimezone(UTC)
-            instant = datetime.fromisoformat(due.text)
-            return (instant if instant.tzinfo else instant.replace(tzinfo=_VIETNAM)).astimezone(UTC)
+            timestamp = datetime.fromisoformat(due.text)
+            return (timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=_VIETNAM)).astimezone(UTC)
         except (ValueError, OverflowError) as error:
             raise EnvelopeError(
                 "schema.invalid-value",
@@ -191,26 +191,26 @@ class MessageType:
             ) from error
 
     def _answers(self, payload: etree._Element) -> frozenset[str]:
-        way = self.ways.get("read.reply_to")
+        field_path = self.ways.get("read.reply_to")
         return (
-            frozenset() if way is None else frozenset(_key(answer) for answer in way.find(payload))
+            frozenset() if field_path is None else frozenset(_key(answer) for answer in field_path.find(payload))
         )
 
     def _stories(self, payload: etree._Element) -> frozenset[tuple[str, str]]:
-        story = self.rules.story
-        if story is None:
+        case_rules = self.rules.story
+        if case_rules is None:
             return frozenset()
         parts = [
-            self._optional_key(payload, f"story.key[{place}]") for place in range(len(story.key))
+            self._optional_key(payload, f"story.key[{place}]") for place in range(len(case_rules.key))
         ]
         if None in parts:
             return frozenset()
         key = "/".join(part for part in parts if part)
-        return frozenset({(story.type or self.rules.type, key[:_KEY])})
+        return frozenset({(case_rules.type or self.rules.type, key[:_KEY])})
 
 
 def content_sha256(payload: etree._Element) -> bytes:
-    """Return the SHA-256 of the canonical payload, which does not depend on formatting."""
+    """Return the SHA-256 digest of a payload's canonical XML."""
     data: bytes = etree.tostring(payload, method="c14n", exclusive=True, with_tail=False)
     return hashlib.sha256(data).digest()
 

@@ -1,7 +1,8 @@
-"""The registry of message types and of who accepts which: immutable, replaced on every change.
+"""The registry of message types and of the offices and systems that accept them.
 
-A version is accepted only while it is active: not after it was merely added, and no longer once it
-is retired. Messages that were accepted while it was active stay readable.
+The registry is immutable and is replaced on every change. A version is accepted only while it is
+active, not when it has merely been added or after it is retired. Messages that were accepted while
+it was active stay readable.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ if TYPE_CHECKING:
 
 
 class State(StrEnum):
-    """Whether messages of a type version are accepted."""
+    """The lifecycle state of a message type version: added, active or retired."""
 
     ADDED = "added"
     ACTIVE = "active"
@@ -38,7 +39,7 @@ class State(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """One version of a type, as it was added to the registry."""
+    """A registered version of a message type, with its state and files."""
 
     state: State
     files: Mapping[str, bytes]
@@ -54,7 +55,7 @@ BUILT_IN: Final = (DOCUMENT, STATUS)
 
 
 class TypeRegistry:
-    """The registry of message types at one version."""
+    """An immutable snapshot of the registered message types."""
 
     def __init__(
         self, entries: Mapping[tuple[str, str], Entry] | None = None, takes: Takes | None = None
@@ -64,12 +65,12 @@ class TypeRegistry:
         self._types: dict[tuple[str, str], MessageType] = {}
 
     def __reduce__(self) -> tuple[object, ...]:
-        """Pickle only the type files; an examining process does not ask who accepts what."""
+        """Pickle only the type entries, because inspection does not need declarations."""
         return TypeRegistry, (self._entries,)
 
     @cached_property
     def digest(self) -> bytes:
-        """Digest of everything that the examination of a message depends on."""
+        """A digest of all type states and files that message inspection depends on."""
         hasher = hashlib.sha256()
         for key, entry in sorted(self._entries.items()):
             hasher.update(repr((key, entry.state.value)).encode())
@@ -82,16 +83,16 @@ class TypeRegistry:
     def read(
         self, tree: etree._Element, skeleton: Skeleton | None, scan: Scan, limits: Limits
     ) -> Message:
-        """Read a message of an active type.
+        """Validate and read a message whose type version is active.
 
         Raises:
             TypeUnknownError, AxisError: the type is unknown or not active.
             AxisError: the message breaks the schema or a rule of its type.
         """
-        from axis.envelope import schema  # slow to load; commands that read no package go without
+        from axis.envelope import schema  # slow to import, and only needed to read packages
 
         payload = schema.payload_of(tree)
-        assert payload is not None  # noqa: S101  the frame's schema demands one
+        assert payload is not None  # noqa: S101  the frame's schema requires a payload
         key = (payload.get("type", ""), payload.get("version", ""))
         entry = self._entries.get(key)
         active = ", ".join(self.active())
@@ -104,10 +105,10 @@ class TypeRegistry:
         return self.type_of(*key).read(tree, skeleton, scan, limits)
 
     def type_of(self, name: str, version: str) -> MessageType:
-        """Return one version of a type, whatever its state.
+        """Return a version of a message type, regardless of its state.
 
         Raises:
-            TypeUnknownError: it was never added.
+            TypeUnknownError: the version was never added.
         """
         key = (name, version)
         if key not in self._types:
@@ -121,11 +122,11 @@ class TypeRegistry:
     # --- rules -----------------------------------------------------------------------------------
 
     def rules_of(self, envelope: Envelope) -> Rules:
-        """Return the rules of the type of an examined package."""
+        """Return the rules for the message type of an envelope."""
         return self.rules(envelope.type, envelope.version)
 
     def rules(self, name: str, version: str) -> Rules:
-        """Return the rules of one type version, built in or added.
+        """Return the rules of a built-in or registered message type version.
 
         Raises:
             TypeUnknownError: there is no such version.
@@ -135,14 +136,14 @@ class TypeRegistry:
         return self.type_of(name, version).rules
 
     def named(self, name: str) -> list[Rules]:
-        """Return the rules of all versions of a type, newest first."""
+        """Return the rules of all versions of a message type, newest first."""
         if name in BUILT_IN:
             return [built_in()[name]]
         keys = sorted((key for key in self._entries if key[0] == name), key=_order, reverse=True)
         return [self.type_of(*key).rules for key in keys]
 
     def find(self, type_id: str) -> Rules:
-        """Return the rules of ``dossier/1``, or of the newest version of ``dossier``.
+        """Return the rules for a type id such as ``dossier/1``, by default the newest version.
 
         Raises:
             TypeUnknownError: there is no such type.
@@ -156,16 +157,18 @@ class TypeRegistry:
         return versions[0]
 
     def ruling(self, name: str) -> Rules:
-        """Return the rules that reports use: the newest active version, else the newest.
+        """Return the rules of a type's newest active version, or else of its newest version.
+
+        Reports use these rules.
 
         Raises:
-            TypeUnknownError: no version of it was ever added.
+            TypeUnknownError: no version of the type was ever added.
         """
         known = self.named(name)
         if not known:
             raise TypeUnknownError(expected=", ".join(self.active()), got=name)
-        carried = (rules for rules in known if self._is_carried(rules))
-        return next(carried, known[0])
+        active_rules = (rules for rules in known if self._is_carried(rules))
+        return next(active_rules, known[0])
 
     def _is_carried(self, rules: Rules) -> bool:
         entry = self._entries.get((rules.type, rules.version))
@@ -183,12 +186,12 @@ class TypeRegistry:
 
     @cached_property
     def roles(self) -> Roles:
-        """Which types count as documents and as official correspondence."""
+        """The message types that count as documents and as official correspondence."""
         added = (self.type_of(*key).rules for key in self._entries)
         return roles_of((*built_in().values(), *added))
 
     def keeps(self) -> dict[str, str]:
-        """Return the retention class of each type, by its newest rules."""
+        """Return the retention class of each message type, according to its newest version."""
         names = (*BUILT_IN, *(name for name, _ in self._entries))
         return {name: self.named(name)[0].keep for name in names}
 
@@ -202,15 +205,19 @@ class TypeRegistry:
             if rules.league and rules.deadline and rules.deadline.remind_days
         ]
 
-    # --- who accepts what ------------------------------------------------------------------------
+    # --- acceptance by offices -------------------------------------------------------------------
 
     def accepts(self, office_id: str, system_id: str | None) -> list[str]:
-        """Return the types that an office accepts: declared, or needing no declaration."""
-        said = self._takes.get((OFFICE, office_id), frozenset())
+        """Return the ids of the active message types that an office accepts.
+
+        These are the types that the office or its system declared, and those that need no
+        declaration.
+        """
+        declared = self._takes.get((OFFICE, office_id), frozenset())
         if system_id is not None:
-            said = said | self._takes.get((SYSTEM, system_id), frozenset())
+            declared = declared | self._takes.get((SYSTEM, system_id), frozenset())
         return [
-            type_id for type_id in self.active() if type_id in said or not self._declared(type_id)
+            type_id for type_id in self.active() if type_id in declared or not self._declared(type_id)
         ]
 
     def is_accepted(self, rules: Rules, office_id: str, system_id: str | None) -> bool:
@@ -226,7 +233,7 @@ class TypeRegistry:
 
 
 def built_in() -> Mapping[str, Rules]:
-    """Return the rules of edXML's own types."""
+    """Return the rules of the built-in edXML message types."""
     if not _BUILT_IN:
         for name in BUILT_IN:
             _BUILT_IN[name] = parse_rules(
@@ -243,7 +250,7 @@ def _order(key: tuple[str, str]) -> tuple[str, tuple[int, ...]]:
 
 
 def shipped(names: Iterable[str] = ("dossier", "report", "task")) -> TypeRegistry:
-    """Return a registry of the types that come with the program, all active."""
+    """Return a registry in which the message types bundled with axis are active."""
     return TypeRegistry(
         {
             (name, folder.name): Entry(State.ACTIVE, files_of(folder))

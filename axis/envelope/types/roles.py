@@ -1,7 +1,7 @@
-"""Which message types count as documents and as correspondence in reports and lists. Pure.
+"""Determine which message types count as documents or correspondence in reports.
 
-Reports and lists ask here instead of naming types. A type has a role if any of its versions has it,
-so that a later version does not remove earlier messages from the counts.
+Reports and lists use these roles instead of naming types. A type has a role if any of its versions
+has it, so that a later version does not remove earlier messages from the counts.
 """
 
 from __future__ import annotations
@@ -14,20 +14,23 @@ from axis.envelope.types.rules import Rules
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Roles:
-    """The names of the types that have each role, sorted."""
+    """The sorted names of the message types that count as documents or correspondence."""
 
     papers: tuple[str, ...]  #: documents: listed, searched, reported on, answered
     letters: tuple[str, ...]  #: official correspondence
 
     def is_paper(self, kind: str | None) -> bool:
-        """Return whether packages of this type are listed; unreadable ones (None) are."""
+        """Return whether packages of a message type are listed as documents.
+
+        Unreadable packages, whose type is None, are listed.
+        """
         return kind is None or kind in self.papers
 
 
 def roles_of(rules: Iterable[Rules]) -> Roles:
-    """Collect the roles that the rule files of the types declare."""
-    told = list(rules)
+    """Collect the reporting roles that the rule files of the message types declare."""
+    all_rules = list(rules)
     return Roles(
-        papers=tuple(sorted({type_rules.type for type_rules in told if type_rules.counts.paper})),
-        letters=tuple(sorted({type_rules.type for type_rules in told if type_rules.counts.letter})),
+        papers=tuple(sorted({type_rules.type for type_rules in all_rules if type_rules.counts.paper})),
+        letters=tuple(sorted({type_rules.type for type_rules in all_rules if type_rules.counts.letter})),
     )

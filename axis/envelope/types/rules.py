@@ -1,4 +1,4 @@
-"""The rule file of a type, ``type.toml``: the paths of its fields and the rules that apply to it.
+"""Parse ``type.toml``, the rule file with a message type's field paths and rules.
 
 A path consists of names only, such as ``Dossier/Number`` or ``Applicant/@id``. It starts at the
 root element of the payload, and all names are in the namespace of the type. There are no conditions
@@ -24,11 +24,11 @@ StatusCode = Annotated[str, msgspec.Meta(pattern=r"^(0[1-6]|13|15|16)$")]
 
 
 class _Table(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """A table of the file; unknown keys are refused."""
+    """The base class of ``type.toml`` tables, which rejects unknown keys."""
 
 
 class Words(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """A text in both languages."""
+    """A text in English and Vietnamese."""
 
     en: Text
     vi: Text
@@ -39,35 +39,38 @@ class Read(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
 
     sender: Path  #: the code of the office that sends; exactly one is required
     recipients: Path  #: the codes of the offices that receive; at least one is required
-    #: the sender's id of the message; built from key and revision where absent
+    #: the sender's id of the message; built from the key and revision if absent
     id: Path | None = None
-    number: Path | None = None  #: the number that people refer to it by
+    number: Path | None = None  #: the human-readable reference number
     subject: Path | None = None
     urgency: Path | None = None  #: 0 normal … 4 express at a set hour
-    due: Path | None = None  #: due date, which means 17:00 in Vietnam, or an instant
+    due: Path | None = None  #: due date, which means 17:00 in Vietnam, or a timestamp
     reply_to: Path | None = None  #: ids of the messages or documents that it answers; may repeat
-    step: Path | None = None  #: its step within the story
+    step: Path | None = None  #: its step within the business case
     #: further fields that lists show, by name
     facts: dict[str, Path] = msgspec.field(default_factory=dict)
 
 
 class Order(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """The type's messages are revisions: each is accepted once, and only after the previous one."""
+    """The rules for a message type whose messages are ordered revisions.
 
-    key: list[Path]  #: what is revised, such as a dossier's number; joined by ``/``
+    Each revision is accepted once, and only after the previous one.
+    """
+
+    key: list[Path]  #: identifies the revised item, such as a dossier's number; joined by ``/``
     revision: Path  #: a whole number
     first: Annotated[int, msgspec.Meta(ge=0)] = 1
 
 
 class Story(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """The business case (story) that a message belongs to; a trace shows it as a whole."""
+    """The rules that assign a message to a business case, which a trace shows as a whole."""
 
     key: list[Path]  #: joined by ``/``
-    type: Name | None = None  #: type of the story, if it is another message type's
+    type: Name | None = None  #: the type of the case, if it belongs to another message type
 
 
 class Send(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """Who may send messages of the type; without a level, every office may."""
+    """The office levels that may send a message type; an empty list allows all offices."""
 
     levels: list[Level] = msgspec.field(default_factory=list)
     #: exceptions for single steps
@@ -75,14 +78,17 @@ class Send(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
 
 
 class Receive(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """Who may receive messages of the type; without a level, every office may."""
+    """The restrictions on which offices may receive a message type.
+
+    Without ``levels``, offices of every level may receive it.
+    """
 
     levels: list[Level] = msgspec.field(default_factory=list)
     declared: bool = True  #: only offices that have declared that they accept this version
 
 
 class Bounds(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """Size limits of one message, within the limits of all packages."""
+    """The size limits of a message type, in addition to the limits of all packages."""
 
     package_bytes: Annotated[int, msgspec.Meta(ge=1)] | None = None
     attachments: Annotated[int, msgspec.Meta(ge=0)] | None = None
@@ -90,7 +96,7 @@ class Bounds(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
 
 
 class Deadline(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """When a message is due, and what fulfils it."""
+    """The rules for when a message is due and which event meets its deadline."""
 
     #: ``day-close``: 17:00 of the day on which it was sent; ``due``: the date in the message
     by: Literal["day-close", "due"]
@@ -100,7 +106,10 @@ class Deadline(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
 
 
 class League(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """Tracks who was asked and who has answered: receivers of one step, senders of another."""
+    """The request and response steps that track which offices have responded.
+
+    The receivers of the ``ask`` step are expected to send the ``answer`` step.
+    """
 
     ask: str
     answer: str
@@ -109,15 +118,15 @@ class League(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
 
 
 class Counts(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """How lists and reports count messages of the type."""
+    """The settings for how a message type is counted in lists and reports."""
 
-    paper: bool = True  #: a document in its own right; False: it only reports on another message
+    paper: bool = True  #: a document in its own right; False if it only reports on another message
     #: official correspondence: counted in weekly and monthly reports and registers
     letter: bool = False
 
 
 class Rules(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """The content of ``type.toml``."""
+    """The rules of one message type version, parsed from ``type.toml``."""
 
     format: Literal[1]
     type: Name
@@ -144,11 +153,11 @@ class Rules(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
 
     @property
     def id(self) -> str:
-        """Type and version, such as ``dossier/1``."""
+        """The message type's name and version, such as ``dossier/1``."""
         return f"{self.type}/{self.version}"
 
     def paths(self) -> dict[str, str]:
-        """Return every path by the key of the file that names it."""
+        """Return every field path, indexed by its key in the rule file."""
         read = self.read
         paths = {
             f"read.{name}": value
@@ -165,9 +174,9 @@ class Rules(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
 
 
 def parse_rules(data: bytes) -> Rules:
-    """Read a rule file.
+    """Parse a message type's ``type.toml`` rule file.
 
     Raises:
-        AxisError: ``type.rules-invalid``: it is not TOML, or not what a rule file may say.
+        AxisError: ``type.rules-invalid``: the data is not TOML, or not a valid rule file.
     """
     return read_form(Rules, data, code="type.rules-invalid", source=FILE)

@@ -1,4 +1,4 @@
-"""Look up what a schema allows at a rule's path: whether it is required, repeats, and its type.
+"""Look up the cardinality and data type that an XML schema defines for a field path.
 
 The schema is read by xmlschema here, besides libxml2, so that two implementations accept it.
 """
@@ -18,16 +18,16 @@ from axis.errors import AxisError
 
 @dataclass(frozen=True, slots=True)
 class Spot:
-    """What the schema allows at the end of a path."""
+    """The cardinality, data type and allowed values that a schema defines for a path."""
 
     required: bool  #: present in every payload
     repeats: bool  #: may occur more than once
-    form: str  #: the primitive type of XSD, such as ``date``; empty where it holds elements
-    listed: tuple[str, ...]  #: the values, where the schema lists them
+    form: str  #: the primitive XSD type, such as ``date``; empty if it contains elements
+    listed: tuple[str, ...]  #: the allowed values, if the schema enumerates them
 
 
 class Survey:
-    """A schema, read by xmlschema.
+    """An XML schema loaded with the xmlschema library for lookups and diagnosis.
 
     Raises:
         xmlschema.XMLSchemaException: the schema is invalid.
@@ -44,21 +44,20 @@ class Survey:
             self._schema: Any = make(str(Path(folder, schema)), allow="sandbox", defuse="always")
 
     def root(self, namespace: str, name: str) -> bool:
-        """Return whether this element may be the root of a payload."""
+        """Return whether the schema allows an element as the root of a payload."""
         return f"{{{namespace}}}{name}" in self._schema.maps.elements
 
     def faults(self, payload: Any) -> list[str]:
-        """Return the faults of a payload as xmlschema's messages."""
+        """Return xmlschema's validation error messages for a payload."""
         resource: Any = xmlschema.XMLResource(payload, allow="none")
         return [str(error.reason or error.message) for error in self._schema.iter_errors(resource)]
 
     def spot(self, namespace: str, root: str, key: str, path: str) -> Spot:
-        """Return what the schema allows at the end of a path.
+        """Return the cardinality and data type that the schema defines for a field path.
 
         Raises:
             AxisError: ``type.path-nowhere``: the path does not exist; the error names the last
-                element found and its
-                children.
+                element found and its children.
         """
         element: Any = self._schema.maps.elements[f"{{{namespace}}}{root}"]
         required, repeats = True, False
@@ -116,7 +115,7 @@ class Survey:
 def _members(
     group: Any, *, must: bool = True, many: bool = False
 ) -> Iterator[tuple[Any, bool, bool]]:
-    """Yield the elements of a content model with (is required, may repeat)."""
+    """Yield each element of an XSD content model, with its required and repeatable flags."""
     if not hasattr(group, "model"):
         return  # a simple type
     must = must and group.min_occurs > 0 and (group.model != "choice" or len(group) == 1)
